@@ -49,6 +49,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var vacuumFinishedMilliseconds: Int64?
   /// Deployed parameters that are not in force; missing when there are none.
   public var parameterChange: ParameterChange?
+  /// True until the primary has read the accepted parameters, so that its `pendingRestart` covers them; otherwise missing.
+  public var awaitsReload: Bool?
   /// True until the primary has the deployed extensions, roles, locale and shared volumes; otherwise missing.
   public var awaitsSetup: Bool?
   /// Why the last attempt at that has failed.

@@ -29,6 +29,9 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   /// By drained node, the containers that still run although their tasks were removed. Missing if there are
   /// none; older managers omit it.
   public var orphans: [String: [String]]?
+  /// The containers that still run on any node although their tasks were removed, sorted. Missing if there are none;
+  /// older managers omit it.
+  public var leavingContainers: [OrphanStatus]?
   /// Sorted by stack; missing if there are none.
   public var ingresses: [IngressStatus]?
   /// Sorted by name, without the times of their next orders. Missing if there are none.

@@ -55,6 +55,8 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   public var volumeObstacle: VolumeObstacle?
   /// Why no task starts until a shared volume has its files; missing if the service waits for none.
   public var volumeWait: String?
+  /// Why the service stays down until an operator restores or resumes it; missing if it may run. Older managers omit it.
+  public var hold: String?
   /// Missing when every node that may run the service holds its images.
   public var missingImages: [MissingImage]?
   /// Missing unless the service is a job; `desired` and `serving` are 0 then.
@@ -76,7 +78,7 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
 
   private enum CodingKeys: String, CodingKey {
     case name, image, revision, serving, converged, rollout, tasks, pin, job, volumeObstacle, missingImages
-    case stopsFirst, build, inLastDeploy, volumeWait
+    case stopsFirst, build, inLastDeploy, volumeWait, hold
     case desired = "wanted"
   }
 
@@ -150,10 +152,12 @@ public struct TaskStatus: Hashable, Codable, Sendable {
   /// For an unhealthy task that was healthy: true if it is hung, false if it is busy. Otherwise missing, and also if its
   /// node runs a release up to 95c5fab4.
   public var hung: Bool?
+  /// True if it has to leave its node, which no longer fits its constraints; otherwise missing.
+  public var misplaced: Bool?
 
   private enum CodingKeys: String, CodingKey {
     case id, service, slot, node, zone, revision, image, phase, message, placedMilliseconds, stuck, hung
-    case build
+    case build, misplaced
     case desired = "wanted"
   }
 

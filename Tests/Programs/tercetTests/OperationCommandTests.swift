@@ -40,7 +40,7 @@ struct OperationCommandTests {
       #expect(try await ana.tercet("operation", "wait", "--timeout", "1s").code == 4)
       #expect(
         try await ana.tercet("operation", "cancel", "shop/wbe").errors.contains("no operation shop/wbe"))
-      #expect(try await ana.tercet("operation", "cancel", "shop/web").code == 0)
+      #expect(try await ana.tercet("operation", "cancel", "shop/web", "--timeout", "5s").code == 0)
       let wait = try await ana.tercet("operation", "wait", id)
       #expect(wait.code == 1 && wait.errors.contains("the move of shop/web was cancelled"), "\(wait.errors)")
       #expect(try await ana.tercet("operation", "ls", "--json").output == "[]\n")

@@ -142,7 +142,7 @@ struct VolumeCommandTests {
     manager.decide(.volume(.hold(stack: "shop", true)))
     try await Operator.withManager(manager) { ana async throws in
       #expect(try await ana.tercet("status").output.contains("[restore_awaited]"))
-      #expect(try await ana.tercet("cluster", "resume", "shop").output.contains("stack shop starts"))
+      #expect(try await ana.tercet("cluster", "resume", "shop", "-d").output.contains("stack shop starts"))
       #expect(try await !ana.tercet("status").output.contains("[restore_awaited]"))
     }
   }

@@ -47,6 +47,11 @@ extension ViewReader {
         disclose($0, ofStack: database.stack)
       }
     }
+    if let loaded = database.primary.flatMap({ observation(of: name, on: $0)?.parameterFingerprint }),
+      loaded != database.specification.parameterFingerprint
+    {
+      status.awaitsReload = true
+    }
     status.relocation = relocation(of: database)
     if let nodes = status.relocation?.nodes {
       status.summary += "; leaving " + nodes.joined(separator: " and ")

@@ -36,6 +36,7 @@ extension ViewReader {
     status.build = state.build(of: service.specification.template, inStack: name.stack).map(BuildStatus.init)
     status.volumeObstacle = volumeObstacle(of: name, in: state)
     status.volumeWait = volumeWait(of: service)
+    if state.storage.awaitsOperator(name) { status.hold = state.storage.volumeHold(on: name) }
     status.stopsFirst = stopReason(of: service, tasks: tasks)
     let missing = missingImages(of: name, service)
     if !missing.isEmpty { status.missingImages = missing }
@@ -60,6 +61,11 @@ extension ViewReader {
     }
     status.build = build.map(BuildStatus.init)
     if isStuck(task, in: phase, service) { status.stuck = true }
+    if !task.isDone, !service.isJob, let node = state.nodes[task.node],
+      !node.satisfies(service.specification.placement.constraints)
+    {
+      status.misplaced = true
+    }
     // A node that reports no identity does not tell busy from hung either.
     if phase == .unhealthy, let report = report(of: task.id), report.wasHealthy, report.identity != nil {
       status.hung = report.isHung

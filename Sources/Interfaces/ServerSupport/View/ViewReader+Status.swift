@@ -90,6 +90,9 @@ extension ViewReader {
     if case let routes = routes(ofStack: stack), !routes.isEmpty { report.routes = routes }
     let orphans = report.drainedNodes.map { ($0, view.orphans(on: $0)) }.filter { !$0.1.isEmpty }
     if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
+    if case let leaving = self.orphans(ofStack: stack), !leaving.isEmpty {
+      report.leavingContainers = leaving
+    }
     // In a rehearsal no command waits for a holder.
     if !state.ingresses.isEmpty, !state.isRehearsal { report.ingresses = ingresses }
     if !state.volumes.isEmpty { report.volumes = volumes(ofStack: stack).filter { $0.backup != nil } }

@@ -12,8 +12,10 @@ struct Change {
   var pushes: [ImagePush.Report] = []
   /// The command to suggest after a timeout.
   var followUp = "tercet ps"
-  /// How long its goal may stay halted.
-  var patience = Duration.seconds(10)
+  /// The services and databases that are awaited after the goal.
+  var sideEffects: SideEffects?
+  /// The sentence about the accepted intent. A command that has one also keeps the reply's key `repeated` in its JSON.
+  var announcement: (@Sendable (IntentReply) -> String)?
   /// Runs once the goal is reached.
   var review: ResponseReview?
   /// Whether the operator has passed `--prune`.
@@ -30,36 +32,73 @@ struct Change {
     repeats: () async throws -> Bool = { false }
   ) async throws -> ProgressReport? {
     let reply = try await submit(intent, interrupted: interrupted)
+    var result = ChangeReport(index: reply.index, outcome: reply.outcome, result: "detached")
+    result.add(warnings: reply.warnings ?? [])
+    result.images = pushes.isEmpty ? nil : pushes
+    if let announcement {
+      result.repeated = reply.repeated
+      if !cluster.json { Terminal.standardOutput.line(announcement(reply)) }
+    }
     guard !waiting.detach else {
-      printResult(reply, result: "detached", "accepted at index \(reply.index); the cluster continues")
+      cluster.show(result, or: "accepted at index \(reply.index); the cluster continues")
       return nil
     }
     do {
-      let awaited = goal(reply)
-      var report = try await Waiting(
-        client: client, options: waiting, isSilent: cluster.json, stack: stack, followUp: followUp,
-        patience: patience
-      ).wait(for: awaited)
-      if let sequel = awaited.sequel, sequel.progress(in: report) != .done {
-        report = await linger(for: sequel) ?? report
-      }
-      let errors = await review?.warnings(after: report) ?? []
-      let warnings = errors + awaited.warnings(in: report) + (awaited.sequel?.warnings(in: report) ?? [])
-      StandardError.warn(warnings.map { DeployWarning(.observedFault, $0) })
-      let success = reply.outcome == .unchanged ? "done; nothing had to change" : "done"
-      printResult(
-        reply, result: "done",
-        errors.isEmpty ? success : "deployed, but visitors get errors (5xx or no response)",
-        warnings: warnings, urls: awaited.urls(in: report))
-      return report
+      let conclusion = try await conclude(goal(reply), &result)
+      let isUnchanged = reply.outcome == .unchanged && announcement == nil
+      let success = isUnchanged ? "done; nothing had to change" : "done"
+      show(result, conclusion.hasErrors ? "deployed, but visitors get errors (5xx or no response)" : success)
+      return conclusion.report
     } catch {
       let failure = Self.failure(error, after: reply.index)
       if failure.code == .error, try await repeats() {
         return try await make(intent, interrupted: interrupted, goal: goal, repeats: repeats)
       }
-      if cluster.json { printResult(reply, result: failure.code.word, "") }
-      throw failure
+      throw fail(failure, result)
     }
+  }
+
+  /// The one rule for "done": waits for the goal and the side effects, and names the warnings and the work that remain.
+  ///
+  /// - Parameter start: the entry that began the command's work, if that is not the goal's.
+  /// - Returns: the last report, and whether visitors get errors.
+  @discardableResult
+  private func conclude(_ goal: some Goal, since start: UInt64? = nil, _ result: inout ChangeReport)
+    async throws
+    -> (report: ProgressReport, hasErrors: Bool)
+  {
+    let began = ContinuousClock.now
+    let start = start ?? goal.index
+    let wait = Waiting(
+      client: client, options: waiting, isSilent: cluster.json, stack: stack, followUp: followUp)
+    var report = try await wait.wait(for: goal)
+    if let sequel = goal.sequel, sequel.progress(in: report) != .done {
+      report = await wait.linger(for: sequel, atMost: min(waiting.timeout.duration, .seconds(30))) ?? report
+    }
+    let errors = await review?.warnings(after: report) ?? []
+    let warnings = errors + goal.warnings(in: report) + (goal.sequel?.warnings(in: report) ?? [])
+    StandardError.warn(warnings.map { DeployWarning(.observedFault, $0) })
+    result.add(warnings: warnings)
+    result.restoredMilliseconds = goal.restoredMilliseconds(in: report) ?? result.restoredMilliseconds
+    if let time = result.restoredMilliseconds, !cluster.json {
+      Terminal.standardOutput.line("restored the state of \(ClockTime.text(time))")
+    }
+    if let sideEffects {
+      do {
+        report = try await wait.wait(for: sideEffects, since: start, after: report, began: began)
+      } catch let failure as CommandFailure {
+        throw CommandFailure(
+          failure.code, "the change is made, but: \(failure.message ?? "see `\(followUp)`")")
+      }
+    }
+    var named: Set<String> = []
+    let remaining = (goal.remaining(in: report) + (sideEffects?.remaining(in: report, since: start) ?? []))
+      .filter { named.insert($0).inserted }
+    for sentence in remaining where !cluster.json { StandardError.line("tercet: remaining: \(sentence)") }
+    result.remaining = remaining.isEmpty ? nil : remaining
+    result.urls = goal.urls(in: report)
+    result.result = "done"
+    return (report, !errors.isEmpty)
   }
 
   /// The first step of `make`.
@@ -71,42 +110,52 @@ struct Change {
     return reply
   }
 
-  /// The report in which the goal is reached, or else the one after half a minute.
-  private func linger(for goal: some Goal) async -> ProgressReport? {
-    let limit = TimeLimit(duration: min(waiting.timeout.duration, .seconds(30)), description: "")
-    let brief = Waiting(client: client, options: .until(limit), isSilent: cluster.json, stack: stack)
-    if let report = try? await brief.wait(for: goal) { return report }
-    return try? await brief.wait(for: AppliedGoal(index: goal.index))
-  }
-
   /// Ends a command that found nothing to change in the state at `index`.
   func skip(at index: UInt64, _ sentence: String) {
     let report = ChangeReport(index: index, outcome: .unchanged, result: "done")
     cluster.show(report, or: sentence)
   }
 
-  /// Ends a command that has made several changes, up to the entry at `index`.
-  func finish(at index: UInt64, warnings: [String] = []) {
-    let report = ChangeReport(
-      index: index, outcome: .accepted, result: "done", warnings: warnings.isEmpty ? nil : warnings)
-    cluster.show(report, or: "done")
+  /// Ends a command that has made several changes, once they have reached the goal.
+  ///
+  /// - Parameters:
+  ///   - start: the entry of the first change.
+  ///   - warnings: those that it has printed already.
+  func finish(
+    with goal: some Goal, since start: UInt64? = nil, warnings: [String] = [],
+    restoredMilliseconds: Int64? = nil
+  ) async throws {
+    var result = ChangeReport(index: goal.index, outcome: .accepted, result: "unfinished")
+    result.add(warnings: warnings)
+    result.restoredMilliseconds = restoredMilliseconds
+    do {
+      try await conclude(goal, since: start, &result)
+    } catch {
+      throw fail(Self.failure(error, after: goal.index), result)
+    }
+    show(result, "done")
   }
 
-  /// The same, once they have reached the goal.
-  func finish(with goal: some Goal) async throws {
+  /// Waits as `finish` does, for a command that prints a result of its own.
+  func awaitResult(of goal: some Goal) async throws -> ChangeReport {
+    var result = ChangeReport(index: goal.index, outcome: .accepted, result: "unfinished")
     do {
-      _ = try await Waiting(client: client, options: waiting, isSilent: cluster.json, followUp: followUp)
-        .wait(for: goal)
+      try await conclude(goal, &result)
     } catch {
-      throw fail(Self.failure(error, after: goal.index), at: goal.index)
+      throw Self.failure(error, after: goal.index)
     }
-    finish(at: goal.index)
+    return result
   }
 
   /// Prints the result of a command whose changes have failed.
   func fail(_ failure: CommandFailure, at index: UInt64) -> CommandFailure {
-    let report = ChangeReport(index: index, outcome: .accepted, result: failure.code.word)
-    if cluster.json { Terminal.standardOutput.line(JSON.text(report)) }
+    fail(failure, ChangeReport(index: index, outcome: .accepted, result: failure.code.word))
+  }
+
+  private func fail(_ failure: CommandFailure, _ result: ChangeReport) -> CommandFailure {
+    var result = result
+    result.result = failure.code.word
+    if cluster.json { Terminal.standardOutput.line(JSON.text(result)) }
     return failure
   }
 
@@ -118,31 +167,35 @@ struct Change {
       "accepted at index \(index); the cluster continues, but its progress is unknown: \(error)")
   }
 
-  private func printResult(
-    _ reply: IntentReply, result: String, _ sentence: String, warnings: [String] = [], urls: [String]? = nil
-  ) {
-    let warnings = (reply.warnings ?? []) + warnings
-    let report = ChangeReport(
-      index: reply.index, outcome: reply.outcome, result: result, warnings: warnings.isEmpty ? nil : warnings,
-      urls: urls, images: pushes.isEmpty ? nil : pushes)
-    for line in cluster.json ? [JSON.text(report)] : [sentence] + (urls ?? []) {
+  private func show(_ result: ChangeReport, _ sentence: String) {
+    for line in cluster.json ? [JSON.text(result)] : [sentence] + (result.urls ?? []) {
       Terminal.standardOutput.line(line)
     }
   }
 }
 
 /// The `--json` output of commands that change the cluster.
-private struct ChangeReport: Encodable {
+struct ChangeReport: Encodable {
   let index: UInt64
   let outcome: IntentReply.Outcome
   /// `done`, `detached`, `rolledBack`, `unfinished` or `failed`.
-  let result: String
+  var result: String
   /// Missing if there are none.
   var warnings: [String]?
   /// Those of a deployed stack's routes; missing if it has none.
   var urls: [String]?
   /// Those that `deploy --build` has built.
   var images: [ImagePush.Report]?
+  /// The work that is left; missing if there is none.
+  var remaining: [String]?
+  /// The time of the data that a restore or a copy has brought back, since 1970.
+  var restoredMilliseconds: Int64?
+  /// See `Change.announcement`.
+  var repeated: Bool?
+
+  fileprivate mutating func add(warnings more: [String]) {
+    if !more.isEmpty { warnings = (warnings ?? []) + more }
+  }
 }
 
 extension CommandFailure.Code {

@@ -26,8 +26,9 @@ struct ClusterStateCommand: AsyncParsableCommand {
         It enables the cluster network if the export had it. Without --stack, it restores the cluster's settings and \
         receivers. Databases and their shared volumes start empty, and services whose volumes have \
         `x-backup` wait: restore both with `tercet backup restore`, or use `tercet cluster recover`. A new stack \
-        whose jobs could use an empty database stays stopped until `tercet cluster resume`. The command does \
-        not wait for the services, and can be repeated after an interruption.
+        whose jobs could use an empty database stays stopped until `tercet cluster resume`. The command gives \
+        the other services up to two minutes, and names those that do not serve. It can be repeated after an \
+        interruption.
         """)
 
     @Argument(
@@ -37,11 +38,14 @@ struct ClusterStateCommand: AsyncParsableCommand {
     @Flag(help: "Only check the file, and list its content.")
     var dryRun = false
 
+    @OptionGroup var waiting: WaitOptions
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
       let importer = try source.importer(of: try await source.open(file, client, cluster), client)
+      var summary = ExportSummary(importer.export)
       if !dryRun {
+        let effects = await SideEffects(stacks: importer.export.stacks.map(\.name), client)
         try await importer.check()
         try await RecoveryImages(of: importer.export, client).check()
         func progress(_ line: String) { if !cluster.json { StandardError.line(line) } }
@@ -53,8 +57,15 @@ struct ClusterStateCommand: AsyncParsableCommand {
             "tercet: stack \(stack) is stopped, so that its jobs do not run on an empty database; restore its "
               + "data, then run `tercet cluster resume \(stack)`")
         }
+        if !waiting.detach {
+          Interrupt.announce("the export is imported, and its stacks start; see `tercet status`")
+          let change = Change(
+            client: client, cluster: cluster, waiting: waiting, followUp: "tercet status",
+            sideEffects: effects)
+          let index = try await client.status(isCurrent: true).appliedIndex
+          summary.remaining = try await change.awaitResult(of: AppliedGoal(index: index)).remaining
+        }
       }
-      let summary = ExportSummary(importer.export)
       let text = dryRun ? "the file holds \(summary.text)" : "imported \(summary.text); see `tercet status`"
       let details = summary.historyLines + (dryRun ? summary.omissionLines : "")
       cluster.show(summary, or: text + details)
@@ -70,14 +81,19 @@ struct ClusterStateCommand: AsyncParsableCommand {
     @Argument(help: "The stack's name.", completion: .names(.stack))
     var stack: String
 
+    @OptionGroup var waiting: WaitOptions
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      let reply = try await client.submit(.hold(HoldOrder(stack: stack, held: false, forRecovery: true)))
-      let text =
-        reply.outcome == .unchanged
-        ? "stack \(stack) was not stopped" : "stack \(stack) starts; see `tercet ps`"
-      cluster.show(reply, or: text)
+      var change = Change(client: client, cluster: cluster, waiting: waiting, stack: stack)
+      change.sideEffects = await SideEffects(stacks: [stack], client)
+      change.announcement = { [stack] reply in
+        reply.outcome == .unchanged ? "stack \(stack) was not stopped" : "stack \(stack) starts"
+      }
+      try await change.make(
+        .hold(HoldOrder(stack: stack, held: false, forRecovery: true)),
+        interrupted: "stack \(stack) starts; see `tercet ps`"
+      ) { AppliedGoal(index: $0.index) }
     }
   }
 }

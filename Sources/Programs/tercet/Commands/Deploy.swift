@@ -81,9 +81,11 @@ struct Deploy: ClusterCommand {
     let commands = UpdateCommandGoal.all(in: stack)
     let shared = stack.sharedVolumes == nil ? [] : try await client.volumes().volumes.compactMap(\.shared)
     let sharingFailures = Dictionary(shared.map { ($0.source, $0.failures) }, uniquingKeysWith: max)
-    let change = Change(
+    var change = Change(
       client: client, cluster: cluster, waiting: waiting, stack: stack.name,
       pushes: upload.pushes, review: ResponseReview(stack: stack, client: client), prunes: prune)
+    // A task that has to leave its node for a new constraint counts as ready until the leader moves it.
+    change.sideEffects = SideEffects(givingTimeTo: stack.services.map { "\(stack.name)/\($0.name)" })
     do {
       try await change.make(
         .deploy(upload.deployment),

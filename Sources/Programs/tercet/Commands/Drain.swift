@@ -141,6 +141,8 @@ struct Activate: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Lets a drained node take tasks again.",
     discussion: """
+      Waits for the tasks that only this node can run. Other services are rebalanced later.
+
       Example:
         tercet node activate a
       """)
@@ -148,14 +150,18 @@ struct Activate: ClusterCommand {
   @Argument(help: "The node's name.", completion: .names(.node))
   var node: String
 
+  @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
   var submittedNames: [(kind: NameKind, name: String?)] { [(.node, node)] }
 
   func run(with client: OperatorClient) async throws {
-    try await cluster.submit(
-      .activate(node: node), with: client,
-      saying: "\(node) takes tasks again; services are rebalanced after a while")
+    var change = Change(client: client, cluster: cluster, waiting: waiting)
+    change.sideEffects = await SideEffects(node: node, client)
+    change.announcement = { [node] _ in "\(node) takes tasks again; services are rebalanced after a while" }
+    try await change.make(.activate(node: node), interrupted: "\(node) takes tasks again; see `tercet ps`") {
+      AppliedGoal(index: $0.index)
+    }
   }
 }
 

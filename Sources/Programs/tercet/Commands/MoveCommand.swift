@@ -37,8 +37,10 @@ struct MoveCommand: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let name = try await service.name(in: client).description
     let status = try await client.status(isCurrent: true)
-    let change = Change(client: client, cluster: cluster, waiting: waiting.options, followUp: "tercet status")
+    var change = Change(client: client, cluster: cluster, waiting: waiting.options, followUp: "tercet status")
     guard !cancel else {
+      let moving = status.moves?.first { $0.succeeded == nil && $0.services.contains(name) }?.services ?? []
+      change.sideEffects = await .returning(client) { moving.contains($0.name) }
       try await change.make(.move(MoveOrder(service: name, cancel: true)), interrupted: "it is cancelled") {
         AppliedGoal(index: $0.index)
       }

@@ -62,7 +62,7 @@ struct NodeCommand: ParsableCommand {
       abstract: "Sets or removes labels of a node, for placement constraints and preferences.",
       discussion: """
         The cluster keeps them until the node is forgotten. They override the labels in the node's tercetd.yaml. \
-        Tasks whose constraints no longer fit the node move.
+        Tasks whose constraints no longer fit the node move, and the command waits for them.
 
         Examples:
           tercet node label a disk=ssd rack=12
@@ -78,6 +78,7 @@ struct NodeCommand: ParsableCommand {
     @Option(help: ArgumentHelp("A label to remove; may be repeated.", valueName: "name"))
     var remove: [String] = []
 
+    @OptionGroup var waiting: WaitOptions
     @OptionGroup var cluster: ClusterOptions
 
     func validate() throws {
@@ -92,7 +93,8 @@ struct NodeCommand: ParsableCommand {
       let set = labels.map { text in
         Setting(String(text.prefix { $0 != "=" }), String(text.drop { $0 != "=" }.dropFirst()))
       }
-      try await Change(client: client, cluster: cluster, waiting: try WaitOptions.parse([])).make(
+      let effects = await SideEffects(node: node, client)
+      try await Change(client: client, cluster: cluster, waiting: waiting, sideEffects: effects).make(
         .label(LabelChange(node: node, set: set, remove: remove)), interrupted: "the labels are changed"
       ) { AppliedGoal(index: $0.index) }
     }

@@ -118,12 +118,13 @@ struct OperationCommand: ParsableCommand {
           .error,
           "nothing was changed: \(chosen.summary) cannot be cancelled; see `tercet \(chosen.alternative)`")
       }
-      try await Change(client: client, cluster: cluster, waiting: waiting, followUp: "tercet operation ls")
-        .make(
-          .cancelOperation(order), interrupted: "it is being cancelled; see `tercet operation ls`"
-        ) {
-          OperationsGoal(index: $0.index, ids: [chosen.id], managers: [], isTooLate: $0.outcome == .unchanged)
-        }
+      var change = Change(client: client, cluster: cluster, waiting: waiting, followUp: "tercet operation ls")
+      if chosen.stopsServices { change.sideEffects = await .returning(client) { _ in true } }
+      try await change.make(
+        .cancelOperation(order), interrupted: "it is being cancelled; see `tercet operation ls`"
+      ) {
+        OperationsGoal(index: $0.index, ids: [chosen.id], managers: [], isTooLate: $0.outcome == .unchanged)
+      }
     }
   }
 }

@@ -127,6 +127,7 @@ struct ReleaseCommand: ClusterCommand {
         "Start \(names.joined(separator: ", ")) on node \(target) and give up the data on node \(node)? "
           + (facts + losses).joined(separator: "; ") + ".")
     }
+    let effects = await SideEffects(stacks: restored.map(\.stack), client)
     for loss in losses { restoration.warn(loss) }
     var order = BackupOrder(database: first.name, action: .restoreInPlace)
     order.node = target
@@ -145,9 +146,9 @@ struct ReleaseCommand: ClusterCommand {
         "tercet: volume \(volume.name) has the state of backup \(backup.label), made \(age(backup.startedMilliseconds))"
       )
     }
-    let index = try await client.status(isCurrent: true).appliedIndex
-    try await restoration.wait(for: ServicesGoal(index: index, names: names))
-    restoration.finish(at: index)
+    try await restoration.finish(first.name, since: status.appliedIndex, effects) {
+      ServicesGoal(index: $0, names: names)
+    }
   }
 
   private static func name(_ text: String) throws -> ServiceArgument {

@@ -6,6 +6,8 @@ struct Remove: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Removes a stack's services with their containers.",
     discussion: """
+      Waits until the containers have stopped on every node that is reachable.
+
       The stack's named volumes stay on their nodes, and so do the anonymous volumes that its tasks have written to, \
       unless their service has the label tercet.disposable-volumes. `tercet volume ls` shows them.
 
@@ -25,6 +27,7 @@ struct Remove: ClusterCommand {
   @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
   var isConfirmed = false
 
+  @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
   var submittedNames: [(kind: NameKind, name: String?)] { [(.stack, stack)] }
@@ -41,9 +44,13 @@ struct Remove: ClusterCommand {
           + "Remove stack \(stack) with \(services.count) service\(services.count == 1 ? "" : "s") "
           + "and \(count) running task\(count == 1 ? "" : "s")?")
     }
-    let reply = try await client.submit(.remove(stack: stack))
-    for warning in reply.warnings ?? [] { StandardError.line("tercet: warning: \(warning)") }
-    cluster.show(reply, or: "removed; the nodes stop its remaining containers")
+    var change = Change(
+      client: client, cluster: cluster, waiting: waiting, stack: stack, followUp: "tercet status")
+    change.announcement = { _ in "removed; the nodes stop its remaining containers" }
+    try await change.make(.remove(stack: stack), interrupted: "\(stack) is removed, and its containers stop")
+    {
+      StoppedGoal(index: $0.index, scope: StackScope(stack), tasks: services.flatMap(\.tasks))
+    }
     guard !cluster.json else { return }
     StandardError.line(
       "No data was deleted. `tercet volume remove --stack \(stack)` deletes the stack's volumes, and "

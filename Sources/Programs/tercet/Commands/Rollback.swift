@@ -71,6 +71,10 @@ struct RollbackGoal: Goal {
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] { services.items(in: report) }
   func warnings(in report: ProgressReport) -> [String] { services.warnings(in: report) }
+  func remaining(in report: ProgressReport) -> [String] { services.remaining(in: report) }
+  func startingServices(in report: ProgressReport) -> [ServiceStatus] {
+    services.startingServices(in: report)
+  }
 }
 
 /// The rollbacks of the services that a stack's last deploy has updated.
@@ -87,6 +91,11 @@ struct StackRollbackGoal: Goal {
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] { goal(in: report).items(in: report) }
+  func warnings(in report: ProgressReport) -> [String] { goal(in: report).warnings(in: report) }
+  func remaining(in report: ProgressReport) -> [String] { goal(in: report).remaining(in: report) }
+  func startingServices(in report: ProgressReport) -> [ServiceStatus] {
+    goal(in: report).startingServices(in: report)
+  }
 
   private func goal(in report: ProgressReport) -> RollbackGoal {
     let names = report.services.filter { $0.inLastDeploy ?? false }.map(\.name).filter {

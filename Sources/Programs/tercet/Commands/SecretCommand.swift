@@ -98,10 +98,16 @@ struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
     let secret = SecretDefinition(id, content: try content(), isTemplate: templateDriver != nil)
     let known = try await client.secrets()[id]
     let users = known?.services ?? []
-    if replace, let known, known.version != secret.version {
+    var change = Change(client: client, cluster: cluster, waiting: waiting)
+    if replace, let known, known.version != secret.version, !known.databases.isEmpty {
       await warnOfPasswords(in: known.databases, client)
+      let working = ((try? await client.status())?.databases ?? []).filter {
+        $0.writable && $0.setupFailure == nil
+      }
+      change.sideEffects = await SideEffects(
+        databases: working.map(\.name).filter(known.databases.contains), client)
     }
-    try await Change(client: client, cluster: cluster, waiting: waiting).make(
+    try await change.make(
       .createSecret(secret, replaces: replace), interrupted: "the update continues; see `tercet ps`"
     ) { ServicesGoal(index: $0.index, names: $0.outcome == .unchanged ? [] : users) }
   }

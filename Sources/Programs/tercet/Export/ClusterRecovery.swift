@@ -7,6 +7,7 @@ struct ClusterRecovery {
   var importer: ClusterImport
   let reader: RepositoryReader
   let watch: BatchWatch
+  let cluster: ClusterOptions
 
   private var client: OperatorClient { watch.client }
 
@@ -82,8 +83,10 @@ struct ClusterRecovery {
   /// Call it after `settleCredentials`.
   ///
   /// - Parameter backup: it is submitted once the cluster has the whole export.
-  /// - Returns: the restores' warnings.
-  func run(continuing backup: ClusterBackupOrder?, after preview: RecoveryPreview) async throws -> [String] {
+  /// - Returns: the warnings, and the work that remains.
+  func run(continuing backup: ClusterBackupOrder?, after preview: RecoveryPreview) async throws -> (
+    warnings: [String], remaining: [String]?
+  ) {
     let stacks = importer.export.stacks
     Interrupt.announce("the cluster does not have the whole export yet; repeat the command")
     try await importer.prepare(progress: progress)
@@ -112,11 +115,10 @@ struct ClusterRecovery {
         "a service that needs a host outside the cluster becomes ready only after `tercet cluster confirm`")
     }
     let services = stacks.flatMap { stack in stack.services.map { "\(stack.name)/\($0.name)" } }
-    _ = try await Waiting(
-      client: client, options: .until(watch.timeout), isSilent: watch.isSilent, followUp: "tercet status"
-    )
-    .wait(for: ServicesGoal(index: end.index, names: services))
-    return end.batch.warnings
+    let change = Change(
+      client: client, cluster: cluster, waiting: .until(watch.timeout), followUp: "tercet status")
+    let result = try await change.awaitResult(of: ServicesGoal(index: end.index, names: services))
+    return (end.batch.warnings + (result.warnings ?? []), result.remaining)
   }
 
   /// The databases and volumes that write to their repositories only after an operator's first backup.

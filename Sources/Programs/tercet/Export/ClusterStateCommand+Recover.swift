@@ -96,7 +96,7 @@ extension ClusterStateCommand {
     ) async throws {
       var recovery = ClusterRecovery(
         importer: try source.importer(of: export, client), reader: reader,
-        watch: BatchWatch(client: client, isSilent: cluster.json, timeout: timeout))
+        watch: BatchWatch(client: client, isSilent: cluster.json, timeout: timeout), cluster: cluster)
       try await recovery.settleCredentials(environment: ProcessInfo.processInfo.environment)
       var images = try await RecoveryImages(of: recovery.importer.export, client)
       var preview = try await recovery.preview(of: export, now: Self.now)
@@ -130,9 +130,10 @@ extension ClusterStateCommand {
       if let notice { Interrupt.end(with: notice) }
       do {
         // The exports of a part would take the place of the whole cluster's.
-        let warnings = try await recovery.run(
+        let (warnings, remaining) = try await recovery.run(
           continuing: source.stacks.isEmpty ? backup : nil, after: preview)
         if !warnings.isEmpty { summary.warnings = preview.warnings + warnings }
+        summary.remaining = remaining
       } catch {
         // The site may serve all the same, without backups or alerts.
         guard let notice, let failure = CommandFailure(expected: error) else { throw error }

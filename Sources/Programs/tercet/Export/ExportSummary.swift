@@ -10,6 +10,8 @@ struct ExportSummary: Encodable {
   let omissions: [String]?
   /// Those of a recovery; missing if there are none.
   var warnings: [String]?
+  /// The work that is left after an import or a recovery; missing if there is none.
+  var remaining: [String]?
   /// The ages that a recovery has shown first.
   var restores: [RecoveryPreview.Item]?
   /// True if the recovered cluster awaits its confirmation; otherwise missing.

@@ -44,6 +44,12 @@ struct BackupGoal: Goal {
     (result(in: report)?.warnings ?? []).map { "\(subject): \($0)" } + (partner?.warnings(in: report) ?? [])
   }
 
+  /// A volume and its database are restored to the volume's time.
+  func restoredMilliseconds(in report: ProgressReport) -> Int64? {
+    guard let restore = status(in: report)?.lastRestore, restore.id == index else { return nil }
+    return restore.restoredMilliseconds
+  }
+
   private func result(in report: ProgressReport) -> BackupStatus.Result? {
     let status = status(in: report)
     return [
@@ -105,5 +111,19 @@ struct CopyGoal: Goal {
     }
     guard let result = status?.lastRestore, result.id == index else { return [] }
     return [.init(name: database, text: result.hasSucceeded ? result.message : "failed")]
+  }
+
+  func restoredMilliseconds(in report: ProgressReport) -> Int64? {
+    report.databases.first { $0.name == database }?.lastRestore?.restoredMilliseconds
+  }
+}
+
+extension BackupStatus.Result {
+  /// The time of a restore's data, since 1970. Nil if a node of 0.6.0 has not stated it.
+  var restoredMilliseconds: Int64? {
+    guard case .date(let milliseconds)? = RestoredTime.text(in: message).flatMap(TimeArgument.init) else {
+      return nil
+    }
+    return milliseconds
   }
 }

@@ -34,4 +34,6 @@ struct DatabaseRequestGoal: Goal {
     guard let status = report.databases.first(where: { $0.name == database }) else { return [] }
     return [status.progressItem] + status.warningItems
   }
+
+  func remaining(in report: ProgressReport) -> [String] { report.remaining(ofDatabases: [database]) }
 }

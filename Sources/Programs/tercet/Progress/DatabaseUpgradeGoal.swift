@@ -42,4 +42,6 @@ struct DatabaseUpgradeGoal: Goal {
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     DatabaseRequestGoal(index: index, database: database, end: .replicated).items(in: report)
   }
+
+  func remaining(in report: ProgressReport) -> [String] { report.remaining(ofDatabases: [database]) }
 }

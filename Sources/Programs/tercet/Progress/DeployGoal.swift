@@ -25,6 +25,9 @@ struct DeployGoal: Goal {
   func warnings(in report: ProgressReport) -> [String] {
     images.warnings(in: report) + caches.warnings(in: report)
   }
+  func remaining(in report: ProgressReport) -> [String] {
+    services.remaining(in: report) + report.remaining(ofDatabases: databases)
+  }
   func urls(in report: ProgressReport) -> [String]? { report.routes?.map(\.url) }
 
   func progress(in report: ProgressReport) -> Progress {
@@ -64,16 +67,14 @@ struct DeployGoal: Goal {
       return .failed(
         "the last run of job \(service.name) has failed; repeat it with `tercet job run \(service.name)`")
     }
-    if let status = ingress.flatMap({ report.ingress(of: $0) }), !status.held {
-      return .halted("the ingress is not held: \(status.summary); \(status.obstacles)")
-    }
+    if let obstacle = ingress.flatMap(report.ingressObstacle) { return .halted(obstacle) }
     if let handovers = report.routes?.handovers, handovers != .done { return handovers }
     // Orders keep changing the certificates, so the sequel waits for those.
     if let routes = report.routes, !routes.contains(where: \.awaitsOrder), routes.loading != .done {
       return routes.loading
     }
     if let obstacle = own.compactMap(\.relocationObstacle).first { return .halted(obstacle) }
-    if own.contains(where: { $0.awaitsSetup == true && $0.paused != true }) { return .moving }
+    if own.contains(where: \.isBeingConfigured) { return .moving }
     return own.allSatisfy { $0.writable && $0.relocation == nil && $0.parameterChange == nil }
       ? images.progress(in: report) : .moving
   }
@@ -92,5 +93,18 @@ struct DeployGoal: Goal {
     services.items(in: report) + images.items(in: report) + commands.flatMap { $0.items(in: report) }
       + report.databases.filter { databases.contains($0.name) }.map(\.progressItem)
       + volumes.items(in: report)
+  }
+}
+
+extension DatabaseStatus {
+  /// Whether its node has yet to give the primary the deployed roles, extensions or parameters, and may do so.
+  var isBeingConfigured: Bool { (awaitsSetup == true || awaitsReload == true) && paused != true }
+}
+
+extension ProgressReport {
+  /// Nil unless the stack has an ingress that no node holds.
+  func ingressObstacle(ofStack stack: String) -> String? {
+    guard let status = ingress(of: stack), !status.held else { return nil }
+    return "the ingress is not held: \(status.summary); \(status.obstacles)"
   }
 }

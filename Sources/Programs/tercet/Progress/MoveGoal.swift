@@ -29,5 +29,17 @@ struct MoveGoal: Goal {
         ? [] : ServicesGoal(index: index, names: move.services).items(in: report))
   }
 
+  func startingServices(in report: ProgressReport) -> [ServiceStatus] {
+    moved(in: report)?.startingServices(in: report) ?? []
+  }
+  func warnings(in report: ProgressReport) -> [String] { moved(in: report)?.warnings(in: report) ?? [] }
+  func remaining(in report: ProgressReport) -> [String] { moved(in: report)?.remaining(in: report) ?? [] }
+
+  /// Nil until the move has succeeded.
+  private func moved(in report: ProgressReport) -> ServicesGoal? {
+    guard let move = move(in: report), move.succeeded ?? false else { return nil }
+    return ServicesGoal(index: index, names: move.services)
+  }
+
   private func move(in report: ProgressReport) -> MoveStatus? { report.moves?.first { $0.id == index } }
 }

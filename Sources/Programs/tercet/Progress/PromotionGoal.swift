@@ -27,4 +27,6 @@ struct PromotionGoal: Goal {
       return [ProgressDisplay.Item(name: status.name, text: status.summary)] + status.warningItems
     }
   }
+
+  func remaining(in report: ProgressReport) -> [String] { report.remaining(ofDatabases: [database]) }
 }

@@ -54,6 +54,8 @@ struct ServicesGoal: Goal {
 
   func warnings(in report: ProgressReport) -> [String] { caches.warnings(in: report) }
 
+  func remaining(in report: ProgressReport) -> [String] { report.remaining(ofServices: names) }
+
   func startingServices(in report: ProgressReport) -> [ServiceStatus] {
     report.services.filter { names.contains($0.name) }
   }

@@ -10,7 +10,7 @@ struct Waiting {
   }
 
   let client: OperatorClient
-  let options: WaitOptions
+  var options: WaitOptions
   let isSilent: Bool
   /// Only this stack's services have to be watched.
   var stack: String?

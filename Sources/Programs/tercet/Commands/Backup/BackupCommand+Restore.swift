@@ -10,7 +10,8 @@ extension BackupCommand {
       discussion: """
         The data is restored beside the live database, which stays as it is if that fails. By default it becomes the \
         new database NAME-restored, with the same owner and password. With --in-place the stack's services are stopped, \
-        the old data is moved away, the caches are flushed and the services start again.
+        the old data is moved away, the caches are flushed and the services start again. The command waits until they \
+        serve, and prints the time of the restored data.
 
         A volume is restored into a directory beside it. In place, the `database` of its `x-backup` is restored too, \
         to the restore point of the volume's backup; if either fails, neither is replaced. With another --node, its \
@@ -112,7 +113,7 @@ extension BackupCommand {
       let note =
         inPlace
         ? "The old data is kept in .removed-\(database)-TIME in each node's postgres data directory, until "
-          + "`tercet db prune \(database)` deletes it. The services of \(stack) are starting and the secondary is being copied; see `tercet status`."
+          + "`tercet db prune \(database)` deletes it."
         : "Connect with `tercet db psql \(order.copy)`; remove it with `tercet db remove \(order.copy)`."
       cluster.json ? StandardError.line("tercet: \(note)") : Terminal.standardOutput.line(note)
       if inPlace, let last = report.databases.first(where: { $0.name == database })?.backup?.lastBackup,
@@ -140,6 +141,8 @@ extension BackupCommand {
       _ volume: VolumeStatus, _ order: BackupOrder, andThen others: [VolumeStatus], _ restoration: Restoration
     ) async throws {
       let client = restoration.client
+      let subject = try await BackupCommand.status(of: database, client)
+      let effects = await subject.sideEffects(of: order, client)
       let failure = try await restoration.restore(volume, order, andThen: others.map(\.name))
       let remedies = try await connectedVolumes(client).filter(\.awaitsRestore).map {
         "run `tercet backup restore \($0.name) --in-place`"
@@ -150,7 +153,7 @@ extension BackupCommand {
           "volume \(database) is restored, but its services still wait: "
             + ([failure].compactMap(\.self) + remedies).joined(separator: "; "))
       }
-      restoration.finish(at: try await client.status(isCurrent: true).appliedIndex)
+      try await restoration.finish(database, since: subject.index, effects) { AppliedGoal(index: $0) }
     }
 
     private func noticeOfFiles(in database: String, _ client: OperatorClient) async throws -> String {

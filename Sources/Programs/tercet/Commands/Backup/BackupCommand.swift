@@ -23,7 +23,9 @@ struct BackupCommand: ParsableCommand {
       help: ArgumentHelp(
         "How long to wait, such as 90s, 10m or 1h; then the exit code is 4, and the cluster continues.",
         valueName: "time"))
-    var timeout = TimeLimit(duration: .seconds(86_400), description: "24h")
+    var timeout = Wait.usualLimit
+
+    static let usualLimit = TimeLimit(duration: .seconds(86_400), description: "24h")
 
     var options: WaitOptions {
       var options = WaitOptions()
@@ -40,6 +42,21 @@ struct BackupCommand: ParsableCommand {
     let index: UInt64
     /// Nil for a database.
     var volume: VolumeStatus?
+
+    /// Nil if the order stops and starts no task.
+    func sideEffects(of order: BackupOrder, _ client: OperatorClient) async -> SideEffects? {
+      if order.action == .restoreInPlace {
+        let joined = order.joint == nil ? nil : volume?.database
+        let database = volume == nil ? order.database : joined
+        return await SideEffects(
+          stacks: [stack], services: volume?.services ?? [], databases: database.map { [$0] } ?? [], client)
+      }
+      guard order.action == .create, let volume else { return nil }
+      let present = await SideEffects(client)
+      // A backup may stop the volume's writers. It does not repair one, and has succeeded also if one stays down.
+      return SideEffects(
+        givingTimeTo: volume.services.filter { volume.awaitsRestore || present.hasServed($0) })
+    }
   }
 
   static var subjectHelp: ArgumentHelp {
@@ -107,10 +124,11 @@ struct BackupCommand: ParsableCommand {
     -> ProgressReport?
   {
     let name = order.database
-    let change = Change(client: client, cluster: cluster, waiting: wait.options, followUp: "tercet status")
+    var change = Change(client: client, cluster: cluster, waiting: wait.options, followUp: "tercet status")
     let queues = !wait.detach && [.create, .verify].contains(order.action)
     while true {
       let subject = try await status(of: name, client)
+      change.sideEffects = await subject.sideEffects(of: order, client)
       if order.startOver == true, subject.volume?.awaitsRestore == true {
         // There is nothing to back up until its services have started.
         return try await change.make(.backup(order), interrupted: "its services start") {
@@ -234,13 +252,21 @@ struct BackupCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      let isCopying =
-        database.namesVolume || database == ClusterBackup.name
-        ? false : try await client.operableDatabase(named: database).database.runningCopy != nil
-      if !isCopying { _ = try await BackupCommand.status(of: database, client) }
-      try await Change(database: database, client: client, cluster: cluster, waiting: waiting).make(
+      let stack = try await owningStack(client)
+      var change = Change(database: database, client: client, cluster: cluster, waiting: waiting)
+      change.sideEffects = await .returning(client) { $0.stack == stack }
+      try await change.make(
         .backup(BackupOrder(database: database, action: .cancel)), interrupted: "it is cancelled"
       ) { AppliedGoal(index: $0.index) }
+    }
+
+    /// The target of a copy need not have backups.
+    private func owningStack(_ client: OperatorClient) async throws -> String {
+      if !database.namesVolume, database != ClusterBackup.name {
+        let status = try await client.operableDatabase(named: database).database
+        if status.runningCopy != nil { return status.stack }
+      }
+      return try await BackupCommand.status(of: database, client).stack
     }
   }
 }

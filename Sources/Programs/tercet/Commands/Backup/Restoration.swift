@@ -38,7 +38,9 @@ final class Restoration {
     let reply = try await client.submit(.backup(order))
     let goal = BackupGoal(
       index: reply.index, database: order.database, joined: order.joint == true ? database : nil)
-    for warning in goal.warnings(in: try await wait(for: goal)) { warn(warning) }
+    let waiting = Waiting(
+      client: client, options: .until(timeout), isSilent: cluster.json, followUp: "tercet status")
+    for warning in goal.warnings(in: try await waiting.wait(for: goal)) { warn(warning) }
     if let database, order.joint != true {
       warn(Backups.warning(ofUnmatched: database, volume: order.database))
     }
@@ -49,17 +51,21 @@ final class Restoration {
     StandardError.line("tercet: warning: \(warning)")
   }
 
-  @discardableResult
-  func wait(for goal: some Goal) async throws -> ProgressReport {
-    try await Waiting(
-      client: client, options: .until(timeout), isSilent: cluster.json, followUp: "tercet status"
-    )
-    .wait(for: goal)
-  }
-
-  /// Prints the command's result.
-  func finish(at index: UInt64) {
-    Change(client: client, cluster: cluster, waiting: .until(timeout)).finish(at: index, warnings: warnings)
+  /// Waits for the services, and prints the command's result with the time of a restored volume.
+  ///
+  /// - Parameters:
+  ///   - start: an entry from before the restores.
+  ///   - goal: makes the goal from an index at which they have ended.
+  func finish(_ volume: String, since start: UInt64, _ effects: SideEffects?, goal: (UInt64) -> some Goal)
+    async throws
+  {
+    let subject = try await BackupCommand.status(of: volume, client)
+    let change = Change(
+      client: client, cluster: cluster, waiting: .until(timeout), followUp: "tercet status",
+      sideEffects: effects)
+    try await change.finish(
+      with: goal(subject.index), since: start, warnings: warnings,
+      restoredMilliseconds: subject.backup.lastRestore?.restoredMilliseconds)
   }
 
   /// The backup that a volume's present data was restored from.

@@ -44,7 +44,9 @@ extension DatabaseCommand {
 
     func run(with client: OperatorClient) async throws {
       _ = try await client.operableDatabase(named: database)
-      try await Change(database: database, client: client, cluster: cluster, waiting: waiting).make(
+      var change = Change(database: database, client: client, cluster: cluster, waiting: waiting)
+      change.sideEffects = SideEffects(givingTimeTo: [], databases: [database])
+      try await change.make(
         .resumeDatabase(database), interrupted: "\(database) is resumed"
       ) { AppliedGoal(index: $0.index) }
     }

@@ -9,7 +9,8 @@ extension DatabaseCommand {
       discussion: """
         Both nodes need the new programs and room for a second copy of the data. After the checks the primary stops, \
         and the database is down while pg_upgrade copies it. If that fails, the old version serves again. The command \
-        waits until the secondary is in sync on the new version.
+        waits until the secondary is in sync on the new version. A rollback restarts the stack's services, and waits \
+        until they serve.
 
         Examples:
           tercet db upgrade plone --to 18 --check
@@ -53,7 +54,7 @@ extension DatabaseCommand {
 
     func run(with client: OperatorClient) async throws {
       let (status, index) = try await client.operableDatabase(named: database)
-      let change = Change(database: database, client: client, cluster: cluster, waiting: waiting)
+      var change = Change(database: database, client: client, cluster: cluster, waiting: waiting)
       let action: DatabaseUpgradeOrder.Action =
         cancel ? .cancel : rollback ? .rollBack : finish ? .finish : check ? .check : .start
       if let to {
@@ -65,6 +66,7 @@ extension DatabaseCommand {
       if let question = question(about: status.upgrade) {
         try Question.confirm(question, byTyping: database, given: confirm)
       }
+      if rollback { change.sideEffects = await SideEffects(stacks: [status.stack], client) }
       let report = try await change.make(
         .upgradeDatabase(DatabaseUpgradeOrder(database: database, action: action, version: to)),
         interrupted: "the cluster continues; see `tercet db status \(database)`"

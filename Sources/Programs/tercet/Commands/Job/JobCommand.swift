@@ -85,16 +85,21 @@ struct JobCommand: ParsableCommand {
     @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"), completion: .names(.service))
     var job: ServiceArgument
 
+    @OptionGroup var waiting: WaitOptions
     @OptionGroup var cluster: ClusterOptions
 
     var submittedNames: [(kind: NameKind, name: String?)] { [(.service, job.onlyName)] }
 
     func run(with client: OperatorClient) async throws {
       let name = try await job.name(in: client)
-      let reply = try await client.submit(.stopJob(name))
-      let sentence =
-        reply.outcome == .unchanged ? "\(name) has no active run" : "\(name) is being stopped"
-      cluster.show(reply, or: sentence)
+      let tasks = await SideEffects(client).before[name.description]?.tasks ?? []
+      var change = Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack)
+      change.announcement = {
+        $0.outcome == .unchanged ? "\(name) has no active run" : "\(name) is being stopped"
+      }
+      try await change.make(.stopJob(name), interrupted: "\(name) is being stopped") {
+        StoppedGoal(index: $0.index, scope: StackScope(name.description), tasks: tasks)
+      }
     }
   }
 

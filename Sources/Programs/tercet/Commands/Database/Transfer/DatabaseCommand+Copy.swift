@@ -87,17 +87,12 @@ extension DatabaseCommand {
           + status.noticeOfFiles(in: target, that: outcome),
         byTyping: target, given: confirm)
       var change = Change(database: target, client: client, cluster: cluster, waiting: waiting.options)
-      change.patience = .seconds(600)
+      change.sideEffects = await SideEffects(stacks: [stack], databases: [target], client)
       let report = try await change.make(
         .backup(order),
         interrupted:
           "it continues; see `tercet status`, or have an admin run `tercet backup cancel \(target)`"
-      ) { reply in
-        let services = status.services.map(\.name).filter { $0.hasPrefix(stack + "/") }
-        return CopyAndStartGoal(
-          copy: CopyGoal(index: reply.index, database: target),
-          services: ServicesGoal(index: reply.index, names: services))
-      }
+      ) { CopyGoal(index: $0.index, database: target) }
       guard report != nil, !cluster.json else { return }
       Terminal.standardOutput.line(
         "The old data is kept in .removed-\(target)-TIME in each node's postgres data directory. If an earlier copy "
@@ -133,29 +128,6 @@ extension DatabaseCommand {
       }
       return text
     }
-  }
-}
-
-/// A copy after which the stack's services have started again. One that does not start must not hold the command for
-/// the hours that a copy may take.
-private struct CopyAndStartGoal: Goal {
-  let copy: CopyGoal
-  let services: ServicesGoal
-
-  var index: UInt64 { copy.index }
-
-  func progress(in report: ProgressReport) -> Progress {
-    let progress = copy.progress(in: report)
-    guard progress == .done else { return progress }
-    let waiting = report.services.filter { services.names.contains($0.name) && $0.serving < $0.desired }
-    guard !waiting.isEmpty else { return .done }
-    return .halted(
-      "the data is replaced, but \(waiting.map(\.name).joined(separator: ", ")) has not started; see `tercet status`"
-    )
-  }
-
-  func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    copy.items(in: report) + (copy.progress(in: report) == .done ? services.items(in: report) : [])
   }
 }
 
