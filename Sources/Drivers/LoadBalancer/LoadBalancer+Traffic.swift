@@ -1,4 +1,4 @@
-/// The traffic that one HAProxy worker has passed to this node's tasks since it started.
+/// The traffic that one HAProxy worker has passed on since it started.
 package struct Traffic: Sendable {
   package struct Backend: Hashable, Sendable {
     /// The name of the published port or service address in the `Balancing`.
@@ -7,35 +7,50 @@ package struct Traffic: Sendable {
     package var responses: [UInt64]
     /// Of a TCP backend.
     package var connections: UInt64
-    /// HAProxy's moving average over 1,024 requests.
-    package var responseMilliseconds: Int
   }
 
   /// The counts begin again with each worker.
   package var process = ""
-  /// By HAProxy's name.
+  /// The backends with this node's tasks, by HAProxy's name.
   package var backends: [String: Backend] = [:]
+  /// The waits for responses, by the route's name.
+  package var timings: [String: RouteTiming] = [:]
 }
 
 extension LoadBalancer {
   package func traffic() async throws(LoadBalancerError) -> Traffic {
-    // One connection, so both answers are from the same worker.
-    let answer = try await worker.ask("show info; show stat -1 2 -1")
+    // One connection, so all answers are from the same worker.
+    let answer = try await worker.ask("show info; show stat -1 2 -1; show table \(Rendering.timingTableName)")
     var traffic = Traffic()
+    // A worker without routes has no table.
+    let tableStart = answer.utf8.firstRange(of: "\n# table:".utf8)?.lowerBound ?? answer.endIndex
+    traffic.timings = RouteTiming.all(in: String(answer[tableStart...]))
     let line = answer.utf8.split(separator: UInt8(ascii: "\n")).first { $0.starts(with: "Pid: ".utf8) }
     if let line { traffic.process = String(Substring(line.dropFirst(5))) }
-    let names = [StatisticsTable.proxyColumn, "stot", "rtime"] + (1...5).map { "hrsp_\($0)xx" }
-    for values in StatisticsTable.values(of: names, in: answer) {
+    let names = [StatisticsTable.proxyColumn, "stot"] + (1...5).map { "hrsp_\($0)xx" }
+    for values in StatisticsTable.values(of: names, in: String(answer[..<tableStart])) {
       let name = values[0]
       guard let route = Route.parse(backend: name), route.kind != .purger, route.tier == .local else {
         continue
       }
       func number(_ index: Int) -> UInt64 { UInt64(values[index]) ?? 0 }
       traffic.backends[name] = Traffic.Backend(
-        route: route.name, responses: (3...7).map(number),
-        connections: name.hasSuffix(":\(Mode.tcp)") ? number(1) : 0,
-        responseMilliseconds: Int(clamping: number(2)))
+        route: route.name, responses: (2...6).map(number),
+        connections: name.hasSuffix(":\(Mode.tcp)") ? number(1) : 0)
     }
     return traffic
+  }
+
+  /// The timings of the workers that a reload has replaced. Only `inFlight` is complete, because such a worker drops
+  /// the entries that no request uses. A worker that does not answer has usually just exited, and is left out.
+  package func replacedTimings() async -> [[String: RouteTiming]] {
+    var timings: [[String: RouteTiming]] = []
+    for process in (try? await master.processes())?.oldWorkers ?? [] {
+      let worker = Worker(socket: master.socket, process: process)
+      guard let answer = try? await worker.ask("show table \(Rendering.timingTableName) data.conn_cur gt 0")
+      else { continue }
+      timings.append(RouteTiming.all(in: answer))
+    }
+    return timings
   }
 }

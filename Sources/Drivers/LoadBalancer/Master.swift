@@ -70,7 +70,7 @@ struct Master: Sendable {
     return try await processes()
   }
 
-  private func processes() async throws(LoadBalancerError) -> Processes {
+  func processes() async throws(LoadBalancerError) -> Processes {
     let answer = try await socket.ask("show proc")
     guard let processes = Processes(answer) else { throw .unexpectedAnswer(socket: socket.path, answer) }
     return processes

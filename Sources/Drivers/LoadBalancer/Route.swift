@@ -85,6 +85,13 @@ struct Route: Hashable {
 
   func backend(_ tier: Tier, _ mode: Mode) -> String { "\(id):\(tier):\(mode)" }
 
+  /// The name in an `id`; nil unless the route's servers are tasks.
+  static func taskRouteName(ofID id: Substring) -> String? {
+    let parts = id.split(separator: ":")
+    guard parts.count == 2, let kind = Kind(rawValue: String(parts[0])), kind != .purger else { return nil }
+    return String(parts[1])
+  }
+
   /// The parts of a backend's name; nil if it does not belong to a route.
   static func parse(backend: String) -> (kind: Kind, name: String, tier: Tier)? {
     let parts = backend.utf8.split(separator: UInt8(ascii: ":")).map { String(Substring($0)) }

@@ -85,7 +85,7 @@ extension OperatorClient {
     }
   }
 
-  /// A page of the requests to a service that have failed at one node.
+  /// A page of the requests to a service that have failed or were slow at one node.
   public func failedRequests(of service: ServiceName, _ query: FailedRequestPage.Query, at manager: Manager)
     async throws -> FailedRequestPage
   {
@@ -93,8 +93,12 @@ extension OperatorClient {
       ("tail", query.tail.map { "\($0)" }), ("since", query.sinceMilliseconds.map { "\($0)" }),
       ("from", query.from.map { "\($0)" }),
     ])
-    return try await document(
-      "/v1/logs/\(service)/failed-requests" + parameters, nil, at: manager, within: .seconds(10))
+    do {
+      return try await document(
+        "/v1/logs/\(service)/\(query.kind)-requests" + parameters, nil, at: manager, within: .seconds(10))
+    } catch let failure as NodeFailure where failure.code == .notFound && query.kind == .slow {
+      throw NodeFailure("its version does not record them; upgrade the node", code: .notFound)
+    }
   }
 
   /// Decodes server-sent events, and reconnects when the stream breaks or another manager has a complete view.

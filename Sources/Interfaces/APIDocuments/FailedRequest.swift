@@ -1,16 +1,24 @@
 public import Cluster
 
-/// `GET /v1/logs/{stack}/{service}/failed-requests`: a page of the asked node's records, the oldest first.
+/// `GET /v1/logs/{stack}/{service}/failed-requests` and `…/slow-requests`: a page of the asked node's records, the
+/// oldest first.
 public struct FailedRequestPage: Hashable, Codable, Sendable {
+  /// A node keeps the two kinds apart, so that slow requests never displace failed ones.
+  public enum Kind: String, Sendable {
+    case failed, slow
+  }
+
   /// The route's parameters.
   public struct Query: Hashable, Sendable {
+    public var kind: Kind
     /// Only so many of the last records.
     public var tail: Int?
     public var sinceMilliseconds: Int64?
     /// An earlier page's `next`. It replaces `tail`.
     public var from: Int?
 
-    public init(tail: Int? = nil, sinceMilliseconds: Int64? = nil, from: Int? = nil) {
+    public init(kind: Kind = .failed, tail: Int? = nil, sinceMilliseconds: Int64? = nil, from: Int? = nil) {
+      self.kind = kind
       self.tail = tail
       self.sinceMilliseconds = sinceMilliseconds
       self.from = from
@@ -25,18 +33,18 @@ public struct FailedRequestPage: Hashable, Codable, Sendable {
   public init() {}
 }
 
-/// An HTTP request to a service that has failed. Property names are the JSON keys.
+/// An HTTP request to a service that has failed or was slow. Property names are the JSON keys.
 public struct FailedRequest: Hashable, Codable, Sendable {
   public enum Cause: OpenEnum {
     case errorResponse, noTask, connectionFailed, connectionClosed, timedOut, invalidResponse,
       incompleteResponse
-    case abandoned, other
+    case abandoned, other, slow
     case unrecognized(String)
 
     public static let names: KeyValuePairs<Self, String> = [
       .errorResponse: "errorResponse", .noTask: "noTask", .connectionFailed: "connectionFailed",
       .connectionClosed: "connectionClosed", .timedOut: "timedOut", .invalidResponse: "invalidResponse",
-      .incompleteResponse: "incompleteResponse", .abandoned: "abandoned", .other: "other",
+      .incompleteResponse: "incompleteResponse", .abandoned: "abandoned", .other: "other", .slow: "slow",
     ]
   }
 
@@ -55,6 +63,7 @@ public struct FailedRequest: Hashable, Codable, Sendable {
   public var status: Int?
   /// As `TaskStatus.id`; missing if the request has reached no task, or HAProxy does not say which.
   public var task: String?
+  /// For a slow request, the time until the response's header.
   public var durationMilliseconds = 0
   /// The number of requests with this cause that were only counted since the previous record.
   public var omitted = 0
@@ -65,4 +74,6 @@ public struct FailedRequest: Hashable, Codable, Sendable {
     self.cause = cause
     self.message = message
   }
+
+  public var kind: FailedRequestPage.Kind { cause == .slow ? .slow : .failed }
 }

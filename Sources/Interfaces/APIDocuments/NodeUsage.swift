@@ -8,13 +8,16 @@ public struct NodeUsage: Hashable, Codable, Sendable {
   /// The running containers.
   public var tasks: [Task] = []
   public var services: [Service] = []
-  /// Intervals with requests, from the last 15 minutes; oldest first.
+  /// Intervals with responses or with requests in flight, from the last 15 minutes; oldest first.
   public var history: [Interval] = []
 
   package init(node: String, zone: String) {
     self.node = node
     self.zone = zone
   }
+
+  /// False for a node of version 0.6.0, which counts neither response times nor requests in flight.
+  package var timesRequests: Bool { services.allSatisfy { $0.responseTimes != nil } }
 
   public struct Task: Hashable, Codable, Sendable {
     public var id: String
@@ -36,15 +39,21 @@ public struct NodeUsage: Hashable, Codable, Sendable {
     }
   }
 
-  /// Traffic that this node's load balancer passed to the service's tasks here.
+  /// A service's traffic at this node's load balancer. Responses and connections count on the node of the task. Response
+  /// times and requests in flight count on the node at which a request enters, so they include holds and forwarding.
   public struct Service: Hashable, Codable, Sendable {
     public var name: String
     /// Five counts, for the status classes 1xx to 5xx.
     public var responses: [UInt64] = [0, 0, 0, 0, 0]
     /// Connections that were passed through as TCP, such as those with TLS.
     public var connections: UInt64 = 0
-    /// The mean time to the response's header, over about the last 1,024 requests; missing before the first.
+    /// The mean time to the response's header of the latest responses, at most 5 s of them, that have passed
+    /// this node; missing before the first.
     public var responseMilliseconds: Int?
+    /// Without streams and uploads. This key and the next are missing from version 0.6.0.
+    public var responseTimes: ResponseTimes? = ResponseTimes()
+    /// The requests that wait for their response's header now.
+    public var requestsInFlight: Int? = 0
     public var restarts: UInt64 = 0
     public var outOfMemoryKills: UInt64 = 0
 
@@ -63,7 +72,12 @@ public struct NodeUsage: Hashable, Codable, Sendable {
     public var requests: UInt64 = 0
     /// Responses with a status of 500 or more.
     public var errors: UInt64 = 0
+    /// As in `Service`.
     public var responseMilliseconds = 0
+    /// Missing if no response was timed.
+    public var responseTimes: ResponseTimes?
+    /// At the interval's end; missing if there were none.
+    public var requestsInFlight: Int?
 
     package init(service: String, startMilliseconds: Int64) {
       self.service = service

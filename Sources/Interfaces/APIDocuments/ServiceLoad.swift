@@ -19,17 +19,24 @@ public struct ServiceLoad: Hashable, Encodable, Sendable {
   public var requestsPerSecond = 0.0
   /// Responses with a status of 500 or more.
   public var errorsPerSecond = 0.0
-  /// On the slowest node; missing before the first request.
+  /// The mean response time. If no response was timed between the samples, it is the latest mean of the slowest node.
+  /// Missing before the first request.
   public var responseMilliseconds: Int?
+  /// The median and the 95th percentile of the response times; missing if no response was timed between the samples.
+  public var medianMilliseconds: Int?
+  public var p95Milliseconds: Int?
+  /// The requests that wait for their response's header, at the later sample.
+  public var requestsInFlight = 0
   /// Since the managers started.
   public var restarts: UInt64 = 0
   public var outOfMemoryKills: UInt64 = 0
   public var total = Use()
   public var tasks: [Task] = []
 
-  /// Sorted by name. A node without an earlier sample adds no rates.
+  /// Sorted by name. A node without an earlier sample adds no rates and no response times.
   package static func all(from earlier: [NodeUsage], to later: [NodeUsage]) -> [ServiceLoad] {
     var loads: [String: ServiceLoad] = [:]
+    var times: [String: ResponseTimes] = [:]
     for node in later {
       let before = earlier.first { $0.node == node.node && $0.sampledMilliseconds < node.sampledMilliseconds }
       let seconds = Double(node.sampledMilliseconds - (before?.sampledMilliseconds ?? 0)) / 1_000
@@ -44,6 +51,10 @@ public struct ServiceLoad: Hashable, Encodable, Sendable {
         load.responseMilliseconds = [load.responseMilliseconds, service.responseMilliseconds].compactMap(
           \.self
         ).max()
+        load.requestsInFlight &+= service.requestsInFlight ?? 0
+        if let total = service.responseTimes, let earlierTotal = old?.responseTimes {
+          times[service.name, default: ResponseTimes()].add(total.since(earlierTotal))
+        }
         load.restarts &+= service.restarts
         load.outOfMemoryKills &+= service.outOfMemoryKills
         loads[service.name] = load
@@ -57,7 +68,14 @@ public struct ServiceLoad: Hashable, Encodable, Sendable {
           Task(id: task.id, slot: task.slot, node: node.node, use: use))
       }
     }
+    for (name, merged) in times { loads[name]?.summarize(merged) }
     return loads.values.sorted { $0.name < $1.name }
+  }
+
+  private mutating func summarize(_ times: ResponseTimes) {
+    responseMilliseconds = times.meanMilliseconds ?? responseMilliseconds
+    medianMilliseconds = times.medianMilliseconds
+    p95Milliseconds = times.p95Milliseconds
   }
 
   private mutating func add(_ task: Task) {

@@ -48,10 +48,12 @@ extension OperatorRoutes {
     return service
   }
 
-  @Sendable func getFailedRequests(_ request: Request, _ context: OperatorContext) async throws -> Response {
+  func getRequests(_ request: Request, _ context: OperatorContext, kind: FailedRequestPage.Kind) async throws
+    -> Response
+  {
     let service = try loggedService(context)
     let query = FailedRequestPage.Query(
-      tail: try request.number("tail", as: Int.self),
+      kind: kind, tail: try request.number("tail", as: Int.self),
       sinceMilliseconds: try request.number("since", as: Int64.self),
       from: try request.number("from", as: Int.self))
     return .json(try await configuration.failedRequests?(service, query) ?? FailedRequestPage())

@@ -26,7 +26,12 @@ struct OperatorRoutes {
     route(router, .get, "/v1/logs/{stack}/{service}/masked", for: .deployer) {
       try await getLogs($0, $1, isMasked: true)
     }
-    route(router, .get, "/v1/logs/{stack}/{service}/failed-requests", for: .logReader, getFailedRequests)
+    route(router, .get, "/v1/logs/{stack}/{service}/failed-requests", for: .logReader) {
+      try await getRequests($0, $1, kind: .failed)
+    }
+    route(router, .get, "/v1/logs/{stack}/{service}/slow-requests", for: .logReader) {
+      try await getRequests($0, $1, kind: .slow)
+    }
     addEngineRoutes(to: router)
     addVolumeRoutes(to: router)
     addRemovedDataRoutes(to: router)

@@ -113,6 +113,7 @@ extension DaemonConfiguration {
     haproxy.map {
       FailedRequestLog(
         listener: FailureListener($0.driverConfiguration), directory: "\(dataDirectory)/requests-\(cluster)",
+        slowDirectory: "\(dataDirectory)/slow-requests-\(cluster)",
         secret: credentials.keyPEM, gateway: runtime, logger: logger)
     }
   }

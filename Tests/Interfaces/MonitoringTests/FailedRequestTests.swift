@@ -35,6 +35,25 @@ final class FailedRequestTests {
     #expect([failure.method, failure.host, failure.path] == ["GET", "", "/%1B%20%C3%A4%0A"])
   }
 
+  @Test("a request is slow by the wait for its response's header, and a failure stays a failure")
+  func slowness() {
+    func parse(status: Int, ending: String, backend: String = "port:web:local:http") -> RequestFailure? {
+      let line =
+        "<131>1 2026-01-05T14:30:00Z - haproxy 1 - tercet:failure port:web/http/1 tercet:router "
+        + "\(backend) 7_80 -- 60000 \(status) 474554 - 2F \(ending)\n"
+      return RequestFailure(line: Array(line.utf8)[...])
+    }
+    let slow = parse(status: 200, ending: "wait=3000 155")
+    #expect(slow?.cause == .slow)
+    #expect(slow?.durationMilliseconds == 3_000)
+    #expect(parse(status: 500, ending: "wait=3000 155")?.cause == .errorResponse)
+    // A download, a stream, a line of version 0.6.0 with its byte count, and a request that a peer records.
+    for ending in ["wait=20 155", "wait=- 155", "5000 "] {
+      #expect(parse(status: 200, ending: ending) == nil)
+    }
+    #expect(parse(status: 200, ending: "wait=3000 155", backend: "tercet:forward:b:http") == nil)
+  }
+
   @Test("a flood is counted, and hides no other cause or service")
   func flood() throws {
     var sampler = FailureSampler()

@@ -71,7 +71,7 @@ def of_manager(zone, running):
     return {
         "manager's open files": len(os.listdir(f"/proc/{manager.pid}/fd")),
         "manager's threads": manager.threads,
-        "manager's directory": disk_bytes(directory, "tasks-*", "requests-*"),
+        "manager's directory": disk_bytes(directory, "tasks-*", "*requests-*"),
         "manager's directory with logs": disk_bytes(directory),
         "metrics' series": len(re.findall(r"(?m)^tercet_", fetch(zone, 7480, "/metrics")[1])),
         "processes": len(running),

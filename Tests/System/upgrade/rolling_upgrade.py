@@ -88,6 +88,7 @@ class RollingUpgrade(Upgrade):
             restart("b", CURRENT)
         self.check_level_waits_for("a")
         self.check_sessions()
+        self.check_top()
 
     def downgrade_secondary(self):
         """Until the feature level is raised, a manager can be downgraded."""
@@ -162,6 +163,13 @@ class RollingUpgrade(Upgrade):
         check(record["summary"] == f"scale extra/web to {replicas}", "log --json has the scaling")
         check(record["summary"] in cluster.tercet("log").stdout, "so has log")
         self.check_purge()
+
+    def check_top(self):
+        """Node a runs the release, and b this version."""
+        check(shop.answer("top")["unreachable"] == {}, "the released top reads both versions")
+        with using(CURRENT):
+            top = shop.answer("top")
+        check(top["untimed"] == ["a"] and top["unreachable"] == {}, "the new top names the node that times nothing")
 
     def check_purge(self):
         for zone in lab.DATA_ZONES:

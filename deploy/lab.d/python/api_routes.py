@@ -46,6 +46,7 @@ ROUTES = {
     "GET /v1/stacks/blog": "deployer admin",
     "GET /v1/logs/blog/web": "deployer admin manager",
     "GET /v1/logs/blog/web/failed-requests": "deployer admin manager",
+    "GET /v1/logs/blog/web/slow-requests": "deployer admin manager",
     "GET /v1/logs/blog/web/masked": "deployer admin",
     "POST /v1/intents": "deployer admin",
     "POST /v1/plan": "deployer admin",

@@ -2,7 +2,8 @@ import Dispatch
 import Foundation
 import NIOCore
 
-/// Receives HAProxy's log of failed requests. HAProxy never waits for it: it drops the lines that the socket cannot take.
+/// Receives HAProxy's log of failed and slow requests. HAProxy never waits for it: it drops the lines that the socket
+/// cannot take.
 package struct FailureListener: Sendable {
   private let path: String
   private let group: String?

@@ -1,4 +1,4 @@
-// The log of failed requests, and the optional access log. Neither has the query string, which may hold secrets.
+// The log of failed and slow requests, and the optional access log. Neither has the query string, which may hold secrets.
 //
 // A frontend has one `log-format`, which belongs to the access log. So a failure is described in the structured data
 // of RFC 5424, which only tercetd's socket gets. `RequestFailure` reads it.
@@ -23,6 +23,12 @@ extension Rendering {
   @Lines var logErrorResponses: [String] {
     "no option dontlog-normal"
     "http-response set-log-level err if { status ge 500 }"
+  }
+
+  /// For the router, after `logErrorResponses`.
+  @Lines var logSlowResponses: [String] {
+    measureWait
+    "http-response set-log-level err if { var(txn.wait) -m int ge \(RequestFailure.slowMilliseconds) }"
   }
 
   /// After `failureLog`, whose variables it reads.

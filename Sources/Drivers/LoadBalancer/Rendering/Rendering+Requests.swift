@@ -17,6 +17,10 @@ extension Rendering {
     "application/stream+json",
   ]
 
+  /// The condition that a response is a stream from its start.
+  static let isStream =
+    "{ status 101 } || { res.hdr(content-type) -i -m beg \(streamTypes.joined(separator: " ")) }"
+
   /// For a local backend. The router uses the first two of HAProxy's three counters.
   @Lines func recordSessions(_ mode: Mode) -> [String] {
     let setDeadline = "sc-set-gpt0(2)"
@@ -24,13 +28,12 @@ extension Rendering {
     "\(mode.requestRule) track-sc2 rand(\(Int32.max))"
     "\(mode.requestRule) \(setDeadline) date(\(Self.usualSeconds))"
     if mode == .http {
-      let types = Self.streamTypes.joined(separator: " ")
       "http-request set-var(txn.is_read) bool(1) if METH_GET"
       "acl is_read var(txn.is_read) -m found"
       "http-request \(setDeadline) date(\(Self.writeSeconds)) if !is_read"
       "http-response \(setDeadline) date(\(Self.progressSeconds))"
       "http-response \(setDeadline) date(\(Self.usualSeconds)) if is_read || { res.hdr(content-length) -m found }"
-      "http-response \(setDeadline) 0 if { status 101 } || { res.hdr(content-type) -i -m beg \(types) }"
+      "http-response \(setDeadline) 0 if \(Self.isStream)"
       repeatReadsAfterHold
     }
   }

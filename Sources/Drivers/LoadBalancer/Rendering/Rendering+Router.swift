@@ -84,6 +84,7 @@ extension Rendering {
       // If a server closes a reused connection, the router of HAProxy 3 closes its own instead of answering 502.
       Self.unansweredError
       "http-after-response del-header \(Self.unansweredHeader) if first_node !{ fe_name tercet:router }"
+      countWait(isEntry: "first_node !{ fe_name tercet:router }")
       routerServer
     }
   }
@@ -101,6 +102,7 @@ extension Rendering {
       waitForChecks
       switchMode
       logErrorResponses
+      logSlowResponses
       denyAmbiguousHeaders
       choosePeer(.http)
       Self.unansweredError

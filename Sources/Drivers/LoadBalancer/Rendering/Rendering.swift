@@ -63,7 +63,7 @@ struct Rendering {
       if let probe = routing.probe { sections += backends(of: probe) }
     }
     if !balancing.isEmpty {
-      sections += relays + [router, unavailable, loadTable] + Mode.allCases.map(holdBackend)
+      sections += relays + [router, unavailable, loadTable, timingTable] + Mode.allCases.map(holdBackend)
       sections += routes.map(backends)
     }
     return sections.joined(separator: "\n\n") + "\n"

@@ -9,29 +9,36 @@ import ServiceLifecycle
 import Support
 import Synchronization
 
-/// Records the requests that fail at this node's HAProxy, by service.
+/// Records the requests that fail or are slow at this node's HAProxy, by service.
 package final class FailedRequestLog: Sendable {
   private let listener: FailureListener
-  private let store: FailedRequestStore
+  private let failedStore: FailedRequestStore
+  private let slowStore: FailedRequestStore
   private let gateway: any ManagerGateway
   private let warnings: RareNotice
   /// Guards the failures that the listener's thread has received since the last round.
   private let sampler = Mutex(FailureSampler())
 
-  /// - Parameter secret: a lasting secret of the node, which encrypts the files in `directory`.
+  /// - Parameter secret: a lasting secret of the node, which encrypts the files in both directories.
   package init(
-    listener: FailureListener, directory: String, secret: String, gateway: any ManagerGateway, logger: Logger
+    listener: FailureListener, directory: String, slowDirectory: String, secret: String,
+    gateway: any ManagerGateway, logger: Logger
   ) {
     self.listener = listener
     self.gateway = gateway
-    store = FailedRequestStore(directory: directory, secret: secret)
+    failedStore = FailedRequestStore(directory: directory, secret: secret)
+    slowStore = FailedRequestStore(directory: slowDirectory, secret: secret, maximumBytes: 16 << 20)
     warnings = RareNotice(logger)
   }
 
   package func page(of service: ServiceName, _ query: FailedRequestPage.Query) async throws
     -> FailedRequestPage
   {
-    try await store.page(of: service, query)
+    try await store(for: query.kind).page(of: service, query)
+  }
+
+  private func store(for kind: FailedRequestPage.Kind) -> FailedRequestStore {
+    kind == .slow ? slowStore : failedStore
   }
 
   package func run() async {
@@ -55,7 +62,10 @@ package final class FailedRequestLog: Sendable {
     while await nextTick(of: .seconds(1)) {
       let view = await gateway.view()
       // After a start the state may lack services until it has caught up.
-      if view.isCurrent { await store.removeServices(besides: KeptLogs(view.state.services.keys)) }
+      if view.isCurrent {
+        let kept = KeptLogs(view.state.services.keys)
+        for store in [failedStore, slowStore] { await store.removeServices(besides: kept) }
+      }
       await save(sampler.withLock { $0.take() }, on: view.node, between: [before, view.state])
       before = view.state
     }
@@ -70,8 +80,12 @@ package final class FailedRequestLog: Sendable {
       let requests = samples.map {
         FailedRequest($0, node: node, localTasks: tasks.first { !$0.isEmpty } ?? [])
       }
-      do { try await store.append(requests, to: service) } catch is CancellationError { return } catch {
-        warnings.tell("failed requests are not recorded", ["error": "\(error)"])
+      for (kind, requests) in Dictionary(grouping: requests, by: \.kind) {
+        do { try await store(for: kind).append(requests, to: service) } catch is CancellationError {
+          return
+        } catch {
+          warnings.tell("\(kind) requests are not recorded", ["error": "\(error)"])
+        }
       }
     }
   }
@@ -98,6 +112,7 @@ extension FailedRequest {
       case .invalidResponse: (.invalidResponse, "\(server) sent invalid HTTP, or headers that are too large")
       case .incompleteResponse: (.incompleteResponse, "\(server) did not finish its response")
       case .abandoned: (.abandoned, "the client stopped waiting for \(server)")
+      case .slow: (.slow, "\(server) answered slowly")
       case .other(let state):
         (.other, "HAProxy ended the request to \(server), in its termination state \(state)")
       }

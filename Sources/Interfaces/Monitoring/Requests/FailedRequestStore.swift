@@ -2,7 +2,7 @@ import APIDocuments
 import Cluster
 import DockerEngine
 
-/// A node's records of failed requests. They are encrypted, because a path may hold a token. The actor guards the list of
+/// A node's records of failed requests, or of slow ones. They are encrypted, because a path may hold a token. The actor guards the list of
 /// files; only one task may change it.
 ///
 /// Each service's records are numbered, and the file `STACK+SERVICE+FIRST+COUNT+NEWEST` has a range of them as JSON.

@@ -6,6 +6,11 @@ import ServerSupport
 enum NodeMetrics {
   private typealias Samples = [MetricFamily.Sample]
 
+  /// The upper bounds of the buckets of response times.
+  private static let boundsMilliseconds = [
+    5, 10, 25, 50, 100, 250, 500, 1_000, 2_000, 3_000, 5_000, 10_000, 30_000, 60_000,
+  ]
+
   static func families(_ usage: NodeUsage) -> [MetricFamily] {
     let node = [MetricLabel("node", usage.node), MetricLabel("zone", usage.zone)]
     func services(_ value: (NodeUsage.Service) -> Double?) -> Samples {
@@ -26,6 +31,10 @@ enum NodeMetrics {
           labels: [MetricLabel("service", service.name), MetricLabel("code", "\(index + 1)xx")] + node)
       }
     }
+    let durations: Samples = usage.services.flatMap { service in
+      histogram(
+        service.responseTimes ?? ResponseTimes(), labels: [MetricLabel("service", service.name)] + node)
+    }
     return [
       .init(
         "tercet_service_requests_total", .counter, help: "HTTP responses by status class.", samples: requests),
@@ -34,8 +43,16 @@ enum NodeMetrics {
         samples: services { Double($0.connections) }),
       .init(
         "tercet_service_response_seconds", .gauge,
-        help: "Mean response time of about the last 1,024 requests.",
+        help: "Mean response time in the last seconds with responses.",
         samples: services { $0.responseMilliseconds.map { Double($0) / 1e3 } }),
+      .init(
+        "tercet_service_request_duration_seconds", .histogram,
+        help: "Time until the response's header, of the requests that enter at this node.", samples: durations
+      ),
+      .init(
+        "tercet_service_requests_in_flight", .gauge,
+        help: "Requests that have entered at this node and wait for their response's header.",
+        samples: services { $0.requestsInFlight.map { Double($0) } }),
       .init(
         "tercet_service_restarts_total", .counter,
         help: "Tasks that ended or became unhealthy, and are replaced.",
@@ -58,6 +75,21 @@ enum NodeMetrics {
         "tercet_task_memory_limit_bytes", .gauge, help: "The task's memory limit, if it has one.",
         samples: tasks { $0.memoryLimitBytes.map { Double($0) } }),
     ]
+  }
+
+  /// Most services never get a request at a given node, so a histogram without responses has no series.
+  private static func histogram(_ times: ResponseTimes, labels: [MetricLabel]) -> Samples {
+    guard times.count > 0 else { return [] }
+    func bucket(_ count: UInt64, upTo bound: String) -> MetricFamily.Sample {
+      .init(Double(count), suffix: "_bucket", labels: labels + [MetricLabel("le", bound)])
+    }
+    var samples = boundsMilliseconds.map {
+      bucket(times.count(withinMilliseconds: $0), upTo: PrometheusText.number(Double($0) / 1e3))
+    }
+    samples.append(bucket(times.count, upTo: "+Inf"))
+    samples.append(.init(times.totalMilliseconds / 1e3, suffix: "_sum", labels: labels))
+    samples.append(.init(Double(times.count), suffix: "_count", labels: labels))
+    return samples
   }
 
   static func family(_ totals: [DisruptionLedger.Key: UInt64], of node: MonitoredNode) -> MetricFamily {

@@ -131,49 +131,56 @@ actor UsageSampler {
     isReadingTraffic = true
     defer { isReadingTraffic = false }
     // `tercet status` reports an HAProxy that does not answer.
-    guard let latest = try? await balancer?.traffic() else { return }
+    guard let balancer, let latest = try? await balancer.traffic() else {
+      for name in services.keys { services[name]?.requestsInFlight = 0 }
+      return
+    }
     defer { traffic = latest }
     guard let previous = traffic else { return }
     let now = wallClock()
+    let added = ServiceTraffic.all(
+      from: previous, to: latest, replaced: await balancer.replacedTimings(), owners: state.routeOwners)
     history.removeAll { abs(now - $0.startMilliseconds) > Self.historyMilliseconds }
-    let owners = state.routeOwners
-    var latencies: [String: (total: UInt64, requests: UInt64)] = [:]
-    var added: [String: (requests: UInt64, errors: UInt64)] = [:]
-    for (name, backend) in latest.backends {
-      guard let service = owners[backend.route] else { continue }
-      let before = previous.process == latest.process ? previous.backends[name] : nil
-      func increase(_ now: UInt64, _ before: UInt64?) -> UInt64 {
-        now >= before ?? 0 ? now - (before ?? 0) : now
-      }
-      let responses = backend.responses.indices.map { increase(backend.responses[$0], before?.responses[$0]) }
-      var counts = services[service] ?? .init(name: service)
-      counts.responses = zip(counts.responses, responses).map(&+)
-      counts.connections &+= increase(backend.connections, before?.connections)
-      services[service] = counts
-      let requests = responses.reduce(0, &+)
-      guard requests > 0 else { continue }
-      latencies[service, default: (0, 0)].total &+= requests &* UInt64(backend.responseMilliseconds)
-      latencies[service]?.requests &+= requests
-      added[service, default: (0, 0)].requests &+= requests
-      added[service]?.errors &+= responses[4]
+    for name in Set(services.keys).union(added.keys) {
+      addToTotals(added[name] ?? ServiceTraffic(), of: name)
+      addToHistory(added[name] ?? ServiceTraffic(), of: name, at: now)
     }
     windows = windows.filter { state.services.has($0.key) }
     for name in state.services.keys {
-      let (count, errors) = added[name.description] ?? (0, 0)
+      let own = added[name.description] ?? ServiceTraffic()
       windows[name, default: ResponseWindow()].add(
-        count: count, errors: errors, revisions: Set(state.tasks(of: name).map(\.revision)), at: now)
+        count: own.requests, errors: own.errors, revisions: Set(state.tasks(of: name).map(\.revision)),
+        at: now)
     }
+  }
+
+  private func addToTotals(_ added: ServiceTraffic, of service: String) {
+    var totals = services[service] ?? .init(name: service)
+    totals.responses = zip(totals.responses, added.responses).map(&+)
+    totals.connections &+= added.connections
+    totals.responseMilliseconds = added.meanMilliseconds ?? totals.responseMilliseconds
+    totals.responseTimes?.add(added.responseTimes)
+    totals.requestsInFlight = added.requestsInFlight
+    services[service] = totals
+  }
+
+  private func addToHistory(_ added: ServiceTraffic, of service: String, at now: Int64) {
     let start = now - now % NodeUsage.Interval.milliseconds
-    for (service, latency) in latencies {
-      let milliseconds = Int(clamping: latency.total / latency.requests)
-      services[service]?.responseMilliseconds = milliseconds
-      let index =
-        history.lastIndex { $0.service == service && $0.startMilliseconds == start } ?? history.count
-      if index == history.count { history.append(.init(service: service, startMilliseconds: start)) }
-      history[index].requests &+= added[service]?.requests ?? 0
-      history[index].errors &+= added[service]?.errors ?? 0
-      history[index].responseMilliseconds = milliseconds
+    let current = history.indices.reversed().prefix { history[$0].startMilliseconds == start }
+    let known = current.first { history[$0].service == service }
+    let isActive = added.requests > 0 || added.responseTimes.count > 0 || added.requestsInFlight > 0
+    guard known != nil || isActive else { return }
+    var interval = known.map { history[$0] } ?? .init(service: service, startMilliseconds: start)
+    interval.requests &+= added.requests
+    interval.errors &+= added.errors
+    interval.responseMilliseconds = added.meanMilliseconds ?? interval.responseMilliseconds
+    interval.requestsInFlight = added.requestsInFlight > 0 ? added.requestsInFlight : nil
+    if added.responseTimes.count > 0 {
+      var times = interval.responseTimes ?? ResponseTimes()
+      times.add(added.responseTimes)
+      interval.responseTimes = times
     }
+    if let known { history[known] = interval } else { history.append(interval) }
   }
 
   // MARK: Samples

@@ -40,7 +40,7 @@ package struct PrometheusText {
   }
 
   /// Formats whole numbers without a fraction.
-  static func number(_ value: Double) -> String {
+  package static func number(_ value: Double) -> String {
     if value == value.rounded(), abs(value) < 1e15 { return String(Int64(value)) }
     if value == .infinity { return "+Inf" }
     if value == -.infinity { return "-Inf" }

@@ -17,6 +17,7 @@ struct Logs: ClusterCommand {
         tercet logs shop/web --follow --since 10m
         tercet logs shop/web --since "2026-01-05 14:00" --until "2026-01-05 14:30"
         tercet logs shop/web --failed-requests --since 1d --json
+        tercet logs shop/web --slow-requests --since 1h
       """)
 
   @Argument(
@@ -43,10 +44,16 @@ struct Logs: ClusterCommand {
   @Flag(help: "Show only the failed requests, on standard output. --tail counts those of each node.")
   var failedRequests = false
 
+  @Flag(help: "Like --failed-requests, but for the requests whose response began after a second or more.")
+  var slowRequests = false
+
   @OptionGroup var cluster: ClusterOptions
 
   func validate() throws {
     if let tail, tail < 0 { throw ValidationError("--tail must be a whole number of 0 or more, not \(tail)") }
+    if failedRequests, slowRequests {
+      throw ValidationError("--failed-requests cannot be combined with --slow-requests")
+    }
     try since?.check()
     guard let until else { return }
     guard !follow, tail == nil else {
@@ -72,9 +79,10 @@ struct Logs: ClusterCommand {
       }
     }
     let query = FailedRequestPage.Query(
-      tail: tail ?? (since == nil ? LogPrinter.usualTail : nil), sinceMilliseconds: since?.milliseconds)
+      kind: slowRequests ? .slow : .failed, tail: tail ?? (since == nil ? LogPrinter.usualTail : nil),
+      sinceMilliseconds: since?.milliseconds)
     let requests = FailedRequests(client: client, service: name, query: query, until: until)
-    if failedRequests { return try await show(requests) }
+    if failedRequests || slowRequests { return try await show(requests) }
     try await LogPrinter(
       client: client, service: name, tail: tail, since: since, until: until, follow: follow,
       json: cluster.json,
@@ -89,7 +97,7 @@ struct Logs: ClusterCommand {
     }
     let (requests, errors) = await reader.all()
     for request in requests { cluster.show(request, or: request.text) }
-    for (node, error) in errors.sorted(by: <) { FailedRequests.report(error, at: node) }
+    for (node, error) in errors.sorted(by: <) { reader.report(error, at: node) }
     if !errors.isEmpty { throw CommandFailure(.error, nil) }
   }
 }

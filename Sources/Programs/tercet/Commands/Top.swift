@@ -8,7 +8,9 @@ struct Top: ClusterCommand {
     abstract: "Shows each service's requests, errors, latency, CPU and memory.",
     discussion: """
       On a terminal it refreshes every 2 s until Ctrl-C. Otherwise, and with --once or --json, it measures for 2 s and \
-      prints once. CPU is in percent of one core.
+      prints once. The median and the 95th percentile are of the time until a response begins, for the responses of \
+      those 2 s. A request is in flight until its response begins. CPU is in percent of one core. To see which \
+      requests are slow, use `tercet logs` with --slow-requests.
 
       Examples:
         tercet top
@@ -31,6 +33,8 @@ struct Top: ClusterCommand {
     let services: [ServiceLoad]
     /// Why a manager did not answer, by its name.
     let unreachable: [String: String]
+    /// The nodes whose version does not time requests.
+    let untimed: [String]
   }
 
   func run(with client: OperatorClient) async throws {
@@ -45,12 +49,19 @@ struct Top: ClusterCommand {
       let services = ServiceLoad.all(from: before.documents, to: now.documents)
         .filter { load in stack.map { load.name.hasPrefix("\($0)/") } ?? true }
       before = now
+      let untimed = now.documents.filter { !$0.timesRequests }.map(\.node)
       guard !cluster.json else {
-        return terminal.line(JSON.text(Document(services: services, unreachable: now.failures)))
+        return terminal.line(
+          JSON.text(Document(services: services, unreachable: now.failures, untimed: untimed)))
       }
       // Home, and clear the screen.
       terminal.writeUnescaped((refreshes ? "\u{1b}[H\u{1b}[2J" : "") + table(of: services).text + "\n")
       now.warnOfFailures()
+      for node in untimed {
+        StandardError.line(
+          "tercet: the response times and requests in flight lack the requests that enter at \(node); upgrade that node"
+        )
+      }
     } while refreshes
   }
 
@@ -63,18 +74,23 @@ struct Top: ClusterCommand {
       "\(SizeText(bytes: use.memoryBytes))"
         + (use.memoryLimitBytes.map { " of \(SizeText(bytes: $0))" } ?? "")
     }
+    func time(_ milliseconds: Int?) -> String { milliseconds.map { "\($0) ms" } ?? "-" }
     var table = TextTable([
-      "service", "tasks", "req/s", "5xx/s", "latency", "cpu", "memory", "restarts", "oom kills",
+      "service", "tasks", "req/s", "5xx/s", "median", "p95", "in flight", "cpu", "memory", "restarts",
+      "oom kills",
     ])
     for service in services {
       table.add([
         service.name, "\(service.tasks.count)", tenths(service.requestsPerSecond),
         tenths(service.errorsPerSecond),
-        service.responseMilliseconds.map { "\($0) ms" } ?? "-", cpu(service.total), memory(service.total),
+        time(service.medianMilliseconds), time(service.p95Milliseconds), "\(service.requestsInFlight)",
+        cpu(service.total), memory(service.total),
         "\(service.restarts)", "\(service.outOfMemoryKills)",
       ])
       for task in service.tasks where tasks {
-        table.add(["  \(task.slot) on \(task.node)", "", "", "", "", cpu(task.use), memory(task.use), "", ""])
+        table.add([
+          "  \(task.slot) on \(task.node)", "", "", "", "", "", "", cpu(task.use), memory(task.use), "", "",
+        ])
       }
     }
     return table

@@ -3,7 +3,7 @@ import APIDocuments
 import Cluster
 import Support
 
-/// Reads a service's failed requests from all nodes.
+/// Reads a service's failed or slow requests from all nodes.
 struct FailedRequests {
   let client: OperatorClient
   let service: ServiceName
@@ -43,7 +43,7 @@ struct FailedRequests {
             attempts = error == nil ? 0 : attempts + 1
             // As with a followed log, only a node that has answered before gets time to restart.
             if let error, query.from == nil || attempts == 10 {
-              if !Task.isCancelled { Self.report(error, at: node.name) }
+              if !Task.isCancelled { report(error, at: node.name) }
               return
             }
           } while await pause(for: .seconds(1))
@@ -52,8 +52,8 @@ struct FailedRequests {
     }
   }
 
-  static func report(_ error: String, at node: String) {
-    StandardError.line("tercet: failed requests of \(node) are missing: \(error)")
+  func report(_ error: String, at node: String) {
+    StandardError.line("tercet: \(query.kind) requests of \(node) are missing: \(error)")
   }
 
   /// Reads all pages, and advances the query.
@@ -81,7 +81,7 @@ extension FailedRequest {
   var text: String {
     let request = "\(status.map { "\($0) " } ?? "")\(method) \(host)\(path) after \(durationMilliseconds) ms"
     let more = omitted > 0 ? " (and \(omitted) more with this cause)" : ""
-    return "\(ClockTime.text(wallClockMilliseconds))  \(node)  failed request: \(request): \(message)\(more)"
+    return "\(ClockTime.text(wallClockMilliseconds))  \(node)  \(kind) request: \(request): \(message)\(more)"
       .escapingControls
   }
 }

@@ -125,7 +125,9 @@ struct LogPrinter {
     for task in ended where task.lacksLines == true && since != nil {
       StandardError.line("tercet: node \(task.node) has not kept all earlier lines of task \(task.id)")
     }
-    for node in answering { if let error = errors[node.name] { FailedRequests.report(error, at: node.name) } }
+    for node in answering {
+      if let error = errors[node.name] { failedRequests?.report(error, at: node.name) }
+    }
     for failure in failures.sorted(by: { $0.manager < $1.manager }) {
       report(of: failure.manager, failure.error)
     }

@@ -31,7 +31,9 @@ extension Lab {
 
   /// Without the Raft log, ended tasks and failed requests, which grow up to limits of their own.
   static func managerBytes(in directory: String) -> Int? {
-    bytes(in: directory) { path in ["raft.sqlite", "tasks-", "requests-"].contains { path[0].hasPrefix($0) } }
+    bytes(in: directory) { path in
+      ["raft.sqlite", "tasks-", "requests-", "slow-requests-"].contains { path[0].hasPrefix($0) }
+    }
   }
 
   /// Postgres sizes these itself, by the clients' work and by the last copy.

@@ -66,6 +66,7 @@ delete_keys() {
   rm -rf --one-file-system /run/tercet /run/tercet-*/ /etc/unbound/tercet.conf \
     "$data"/raft.* "$data"/invitation-* \
     "$data/wireguard.key" "$data/access" "$data/managers.json" "$data/tasks-$cluster" "$data/requests-$cluster" \
+    "$data/slow-requests-$cluster" \
     "$data/volumes/work" "$data/mount-caches" "$data/export-$cluster"
   [ -z "$postgres" ] || rm -f "$postgres"/*/tls/*.pem
   [ "$(readlink /root/.tercet)" != /etc/tercet/operator ] || rm /root/.tercet
