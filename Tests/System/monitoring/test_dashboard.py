@@ -1,8 +1,6 @@
-"""The dashboard in headless Chromium. Screenshots go to the directory TERCET_SCREENSHOTS, if that is set."""
+"""The dashboard's server, and its page in a browser."""
 
 import json
-import os
-import subprocess
 import threading
 from contextlib import ExitStack, suppress
 from urllib.parse import urlsplit
@@ -11,31 +9,10 @@ import lab
 import monitored_shop as shop
 import pytest
 from checks import Failure, check, wait_until
+from dashboard_page import Page, start_server
 from receivers import fetch
 
 MARKUP = '<b id="injected">bold</b>'
-
-
-def start_server(stack):
-    command = [lab.program("tercet"), "dashboard", "--json", "--home", lab.DIRECTORY / "cluster/operator"]
-    server = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
-    stack.callback(server.kill)
-    return json.loads(server.stdout.readline())["url"]
-
-
-def start_browser(stack):
-    # Only this case needs Selenium.
-    from selenium import webdriver
-    from selenium.webdriver.chrome.service import Service
-
-    options = webdriver.ChromeOptions()
-    quiet = "--disable-background-networking --disable-component-update --no-proxy-server"
-    for argument in f"--headless --no-sandbox --disable-gpu --window-size=1360,1300 {quiet}".split():
-        options.add_argument(argument)
-    options.ignore_local_proxy_environment_variables()
-    browser = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
-    stack.callback(browser.quit)
-    return browser
 
 
 def start_visitors(stack):
@@ -80,27 +57,21 @@ def test_dashboard(receivers):
         url = start_server(stack)
         check_guards(url)
         start_visitors(stack)
-        browser = start_browser(stack)
-        browser.get(url)
-
-        def text(selector):
-            return browser.execute_script("return document.querySelector(arguments[0])?.innerText ?? ''", selector)
-
-        def screenshot(name):
-            if directory := os.environ.get("TERCET_SCREENSHOTS"):
-                browser.save_screenshot(f"{directory}/{name}.png")
+        page = Page(stack, url)
+        browser = page.browser
+        text = page.text
 
         lab.tercet("job", "run", "shop/report")
         lab.tercet("backup", "create", "shop")
         wait_until("it says healthy", lambda: text("#verdict") == "Healthy")
         check(all(f"Zone {zone}" in text("#zones") for zone in "abc") and "shop · primary" in text("#zones"), "zones")
-        wait_until("it plots requests", lambda: text("#plots h3").split()[-2] not in ("0", "Requests"))
+        wait_until("it plots requests", lambda: text("#plots h3 span + span") not in ("", "0"))
         wait_until("jobs, backups", lambda: "succeeded" in text("#jobs") and "succeeded" in text("#backups"))
         check(shop.SITE in text("#uptime"), "uptime")
-        screenshot("healthy")
+        page.screenshot("healthy")
 
         shop.deploy_text("markup", json.dumps({"services": {"app": markup_service()}}), "--detach")
-        browser.execute_script("document.getElementById('log-service').value = 'shop/talker'")
+        page.choose("log-service", "shop/talker")
         wait_until("markup in a log line is text", lambda: MARKUP in text("#logs"))
         wait_until("so is markup in a problem", lambda: MARKUP in text("#problems"))
         check(browser.execute_script("return document.querySelectorAll('#injected, img').length") == 0, "no element")
@@ -108,8 +79,8 @@ def test_dashboard(receivers):
 
         shop.deploy("--detach", SHOP_VERSION="2", DELAY="8s")
         wait_until("it shows the rollout", lambda: "1 of 2 updated" in text("#rollouts"))
-        browser.execute_script("document.getElementById('log-service').value = 'shop/web'")
-        screenshot("rollout")
+        page.choose("log-service", "shop/web")
+        page.screenshot("rollout")
         shop.wait_until_healthy()
 
         zone = shop.database()["primary"]
@@ -118,13 +89,12 @@ def test_dashboard(receivers):
         wait_until("with effects and next step", lambda: "not replicated" in text(".cause ul") and text(".cause p"))
         wait_until("the zone is lost", lambda: f"Zone {zone}" in text(".zone.lost") and "down" in text(".zone.lost"))
         wait_until("the alert is listed", lambda: "firing" in text("#alerts"))
-        screenshot("zone-cut")
+        page.screenshot("zone-cut")
         lab.run("heal")
         wait_until("it is healthy again", lambda: text("#verdict") == "Healthy", 120)
         loaded = browser.execute_script("return performance.getEntriesByType('resource').map((each) => each.name)")
         check(loaded and all(each.startswith(url) for each in loaded), "nothing is loaded from elsewhere")
-        errors = [each for each in browser.get_log("browser") if each["source"] in ("javascript", "security")]
-        check(errors == [], f"the console has no errors {errors}")
+        page.check_console()
     shop.deploy()
     wait_until("all is resolved", lambda: len(receivers.notices("resolved")) == len(receivers.notices("firing")))
 

@@ -4,13 +4,16 @@
 const INTERVAL = 5000; // NodeUsage.Interval.milliseconds
 const WINDOW = 15 * 60 * 1000;
 let cluster = null;
-let measured = { uptime: [], alerts: [], disks: {}, load: [], traffic: [] };
+let measured = { uptime: [], alerts: [], disks: {}, load: [], traffic: [], unreachable: [], untimed: [] };
+let measuredAt = Date.now();
 
 const byId = (id) => document.getElementById(id);
 const present = (children) => children.flat(3).filter((each) => each != null && each !== false);
 const clock = (milliseconds) => new Date(milliseconds).toLocaleTimeString([], { hour12: false });
 const number = (value) => (value >= 100 || value === 0 ? value.toFixed(0) : value.toFixed(1));
 const size = (bytes) => (bytes >= 2 ** 30 ? `${(bytes / 2 ** 30).toFixed(1)} GiB` : `${Math.round(bytes / 2 ** 20)} MiB`);
+const duration = (milliseconds) =>
+  (milliseconds == null ? "–" : milliseconds >= 1000 ? `${number(milliseconds / 1000)} s` : `${milliseconds} ms`);
 
 function element(tag, className, ...children) {
   const node = document.createElement(tag);
@@ -62,6 +65,27 @@ function choices(id, names, first) {
   if (all.includes(chosen)) select.value = chosen;
 }
 
+// --- Names in place of internal IDs
+
+// `tercet cluster init` appends a random part to the name.
+const clusterName = (identity) => identity.replace(/-[0-9a-f]{8}$/, "");
+const imageName = (image) => image.replace(/@sha256:[0-9a-f]+$/, "");
+const operatorName = (origin) => (origin?.startsWith("operator/") ? origin.slice("operator/".length) : null);
+
+// Calls containers (STACK_SERVICE.SLOT.ID) and tasks STACK/SERVICE.SLOT, as the zones do.
+function readable(text) {
+  const services = cluster?.services ?? [];
+  return text
+    .replace(/\b([\w-]+_[\w-]+)\.(\d+)\.[0-9a-z]+\b/g, (container, prefix, slot) => {
+      const service = services.find((each) => each.name.replace("/", "_") === prefix);
+      return service ? `${service.name}.${slot}` : container;
+    })
+    .replace(/\btask ([0-9a-z]+)\b/g, (words, id) => {
+      const task = services.flatMap((service) => service.tasks).find((each) => each.id === id);
+      return task ? `task ${task.service}.${task.slot}` : words;
+    });
+}
+
 // --- Problems and rollouts
 
 // Each group is a cause: {message, code, effects, nextStep}, of which only the message is required.
@@ -73,8 +97,8 @@ function verdict(className, text, groups, visitors) {
   byId("problems").hidden = groups.length === 0 && (!visitors || visitors.state === "ready");
   fill("problems", element("h2", "bad", "Problems"),
     groups.map((cause) => element("div", "cause",
-      element("b", "", cause.message), code(cause),
-      cause.effects?.length > 0 && element("ul", "", cause.effects.map((effect) => element("li", "", effect.message, code(effect)))),
+      element("b", "", readable(cause.message)), code(cause),
+      cause.effects?.length > 0 && element("ul", "", cause.effects.map((effect) => element("li", "", readable(effect.message), code(effect)))),
       cause.nextStep && element("p", "", span("muted", "Next: "), cause.nextStep))),
     visitors && element("p", `visitors ${tone}`, visitors.summary));
 }
@@ -97,7 +121,7 @@ function drawRollouts(moving) {
     const done = service.tasks.filter((task) => task.wanted && task.phase === "serving").length;
     const bar = Object.assign(element("progress"), { max: Math.max(1, service.wanted), value: done });
     const verb = service.rollout.phase === "updating" ? "updated" : "rolled back";
-    return [service.name, [bar, ` ${done} of ${service.wanted} ${verb}`], service.image, service.rollout.failures];
+    return [service.name, [bar, ` ${done} of ${service.wanted} ${verb}`], imageName(service.image), service.rollout.failures];
   }));
 }
 
@@ -105,8 +129,8 @@ function drawRollouts(moving) {
 function drawOperations() {
   const operations = (cluster.status.operations ?? []).filter(({ kind }) => !["rollout", "job-run"].includes(kind));
   section("operations", "Operations", ["Operation", "Phase", "Nodes", "Owner", "Time left"], operations.map((operation) => [
-    operation.id, [operation.phase, operation.stopsServices && span("warn", " · services down")], operation.nodes.join(", ") || "–",
-    operation.owner ?? "–", operation.remainingSeconds == null ? "–" : `${operation.remainingSeconds} s`,
+    operation.summary.replace(/^the /, ""), [operation.phase, operation.stopsServices && span("warn", " · services down")], operation.nodes.join(", ") || "–",
+    operatorName(operation.owner) ?? "–", operation.remainingSeconds == null ? "–" : `${operation.remainingSeconds} s`,
   ]));
 }
 
@@ -117,7 +141,7 @@ function taskChip(task) {
   const phase = task.phase === "well" ? "healthy" : task.phase;
   const note = phase !== "serving" ? ` · ${phase}` : task.wanted ? "" : " · old";
   const chip = span(`chip ${task.wanted || tone === "bad" ? tone : "muted"}`, `${task.service}.${task.slot}${note}`);
-  chip.title = [task.image, task.message].filter(Boolean).join("\n");
+  chip.title = [imageName(task.image), task.message].filter(Boolean).join("\n");
   return chip;
 }
 
@@ -170,63 +194,108 @@ function drawZones() {
 
 // --- Plots
 
-function plot(title, unit, className, points, start, end) {
-  const [width, height, left] = [400, 100, 34];
-  const values = points.map(([, value]) => value).filter((value) => value != null);
-  const most = Math.max(1, ...values);
-  const step = 10 ** Math.floor(Math.log10(most));
+// Each line is {name, className, points}, of which the name is optional. A point is [time, value], and null is a gap.
+function plot(title, format, lines, start, end) {
+  const [width, height, left] = [300, 110, 42];
+  const most = Math.max(2, ...lines.flatMap((line) => line.points.map(([, value]) => value ?? 0)));
+  const step = 2 * 10 ** Math.floor(Math.log10(most / 2));
   const top = Math.ceil(most / step) * step;
   const x = (time) => left + ((time - start) / (end - start)) * (width - left - 2);
   const y = (value) => 6 + (1 - value / top) * (height - 22);
-  const path = points.map(([time, value], index) =>
+  const path = (points) => points.map(([time, value], index) =>
     value == null ? "" : `${points[index - 1]?.[1] == null ? "M" : "L"}${x(time).toFixed(1)} ${y(value).toFixed(1)}h0`).join("");
   const grid = [0, top / 2, top].flatMap((value) => [
     shape("line", { x1: left, x2: width, y1: y(value), y2: y(value) }),
-    shape("text", { x: left - 5, y: y(value) + 3, "text-anchor": "end" }, String(value)),
+    shape("text", { x: left - 5, y: y(value) + 3, "text-anchor": "end" }, format(value).replace(".0", "")),
   ]);
-  const latest = points.at(-1)?.[1];
+  const latest = lines.map(({ name, className, points }, index) =>
+    [index > 0 && " · ", span(name ? className : "", name && `${name} `, format(points.at(-1)[1]))]);
   return element("div", "",
-    element("h3", "", span("muted", title), latest == null ? "–" : `${number(latest)} ${unit}`),
-    shape("svg", { viewBox: `0 0 ${width} ${height}`, class: className, role: "img", "aria-label": title }, ...grid, shape("path", { d: path }),
+    element("h3", "", span("muted", title), span("", latest)),
+    shape("svg", { viewBox: `0 0 ${width} ${height}`, role: "img", "aria-label": title }, ...grid,
+      ...lines.map((line) => shape("path", { class: line.className, d: path(line.points) })),
       shape("text", { x: left, y: height - 2 }, clock(start)), shape("text", { x: width, y: height - 2, "text-anchor": "end" }, clock(end))));
 }
 
 function drawPlots() {
   choices("traffic-service", cluster.services.filter((service) => !service.job).map((service) => service.name), "All services");
-  const chosen = byId("traffic-service").selectedIndex > 0 ? byId("traffic-service").value : null;
-  const sums = new Map();
-  for (const each of measured.traffic.filter((interval) => !chosen || interval.service === chosen)) {
-    const [requests, errors, time] = sums.get(each.startMilliseconds) ?? [0, 0, 0];
-    sums.set(each.startMilliseconds, [requests + each.requests, errors + each.errors, time + each.requests * each.responseMilliseconds]);
-  }
-  // The last interval that is complete.
-  const end = Math.floor(Date.now() / INTERVAL - 1.4) * INTERVAL;
-  const start = Math.max(end - WINDOW, Math.min(end - 12 * INTERVAL, ...sums.keys()));
+  const chosen = byId("traffic-service").selectedIndex > 0 ? byId("traffic-service").value : undefined;
+  const known = new Map(measured.traffic.filter((point) => point.service === chosen).map((point) => [point.startMilliseconds, point]));
+  // The last interval that was complete when the nodes were asked.
+  const end = Math.floor(measuredAt / INTERVAL - 1.1) * INTERVAL;
+  const start = Math.max(end - WINDOW, Math.min(end - 12 * INTERVAL, ...known.keys()));
   const times = Array.from({ length: (end - start) / INTERVAL + 1 }, (_, index) => start + index * INTERVAL);
-  const series = (value) => times.map((time) => [time, value(...(sums.get(time) ?? [0, 0, 0]))]);
+  const idle = { requests: 0, errors: 0, requestsInFlight: 0 };
+  const line = (className, value, name) => ({ name, className, points: times.map((time) => [time, value(known.get(time) ?? idle)]) });
+  const perSecond = (count) => (count * 1000) / INTERVAL;
+  const percentiles = [line("plot", (point) => point.medianMilliseconds, "median"), line("warn", (point) => point.p95Milliseconds, "p95")];
   fill("plots",
-    plot("Requests", "/s", "plot", series((requests) => (requests * 1000) / INTERVAL), start, end),
-    plot("Errors (5xx)", "/s", "bad", series((_, errors) => (errors * 1000) / INTERVAL), start, end),
-    plot("Mean latency", "ms", "plot", series((requests, _, time) => (requests ? time / requests : null)), start, end));
+    plot("Requests/s", number, [line("plot", (point) => perSecond(point.requests))], start, end),
+    plot("5xx/s", number, [line("bad", (point) => perSecond(point.errors))], start, end),
+    plot("Latency", duration, percentiles, start, end),
+    plot("In flight", String, [line("plot", (point) => point.requestsInFlight)], start, end));
+  fill("traffic-gaps",
+    measured.unreachable.map((node) => element("p", "gap", `Node ${node} does not answer, so its latest traffic is missing.`)),
+    measured.untimed.map((node) => element("p", "gap", `Latency and requests in flight lack the requests that enter at ${node}. Upgrade that node.`)));
 }
 
 // --- Tables
 
 function drawServices() {
-  const header = ["Service", "Tasks", "Image", "Requests/s", "5xx/s", "CPU", "Memory", "Restarts"];
-  section("services", "Services", header, cluster.services.filter((service) => !service.job).map((service) => {
+  const figures = ["Requests/s", "5xx/s", "Median", "p95", "In flight", "CPU", "Memory", "Restarts"];
+  section("services", "Services", ["Service", "Tasks", "Image", ...figures], cluster.services.filter((service) => !service.job).map((service) => {
     const load = measured.load.find((each) => each.name === service.name);
     const unknown = cluster.status.services.find((each) => each.name === service.name)?.unknown ?? 0;
     const tasks = span(service.serving + unknown < service.wanted ? "bad" : "", `${service.serving} of ${service.wanted}`, unknown > 0 && `, ${unknown} unknown`);
-    if (!load) return [service.name, tasks, service.image, "–", "–", "–", "–", "–"];
+    if (!load) return [service.name, tasks, imageName(service.image), ...figures.map(() => "–")];
     const { cpuCores, cpuLimitCores, memoryBytes, memoryLimitBytes } = load.total;
+    const isStalled = load.requestsInFlight > 0 && load.medianMilliseconds == null;
     return [
-      service.name, tasks, service.image, number(load.requestsPerSecond), span(load.errorsPerSecond ? "bad" : "", number(load.errorsPerSecond)),
+      service.name, tasks, imageName(service.image), number(load.requestsPerSecond), span(load.errorsPerSecond ? "bad" : "", number(load.errorsPerSecond)),
+      duration(load.medianMilliseconds), duration(load.p95Milliseconds), span(isStalled ? "warn" : "", load.requestsInFlight),
       `${number(cpuCores * 100)}%${cpuLimitCores ? ` of ${Math.round(cpuLimitCores * 100)}%` : ""}`,
       size(memoryBytes) + (memoryLimitBytes ? ` of ${size(memoryLimitBytes)}` : ""),
       [load.restarts, load.outOfMemoryKills > 0 && span("bad", ` (${load.outOfMemoryKills} out of memory)`)],
     ];
   }));
+}
+
+function drawCaches() {
+  section("caches", "Caches", ["Cache", "Node", "State", "Pending purges", "Hits", "Objects"], cluster.status.caches.map((cache) => {
+    const isUnheard = cluster.status.unheard?.includes(cache.node);
+    const state = cache.reachable ? span("good", "reachable") : isUnheard ? span("warn", "unknown") : span("bad", "unreachable");
+    const age = cache.staleSinceMilliseconds && `, the oldest from ${ago(cache.staleSinceMilliseconds)}`;
+    const pending = cache.lag === 0 ? "none" : span("warn", cache.lag ?? "a flush", age);
+    const requests = cache.counts ? cache.counts.hits + cache.counts.misses : 0;
+    return [cache.stack ? readable(cache.name) : "the node's own", cache.node, state, pending,
+      requests ? `${number((100 * cache.counts.hits) / requests)}%` : "–", cache.counts?.objects ?? "–"];
+  }));
+}
+
+function backupResult(last, lastGood) {
+  if (!last) return "none yet";
+  const outcome = last.outcome === "foreignRepository" ? "refused" : last.outcome;
+  const text = `${outcome}, ${ago(last.endedMilliseconds)}`;
+  if (outcome === "succeeded") return span("good", text);
+  return [span(outcome === "cancelled" ? "warn" : "bad", text), lastGood ? `; last success ${ago(lastGood.endedMilliseconds)}` : "; no success yet"];
+}
+
+function backupRow(subject, backup, obstacle) {
+  if (!backup) return [subject, span("warn", "not backed up"), "–", "–"];
+  const trouble = obstacle ?? (backup.archiveFailure ? "WAL is not being archived" : backup.overdue && "overdue");
+  const now = backup.running ? `${backup.running.kind}: ${backup.running.progress}` : trouble ? span("bad", trouble) : "–";
+  return [subject, backupResult(backup.lastBackup, backup.lastGoodBackup), backupResult(backup.lastDrill, backup.lastGoodDrill), now];
+}
+
+function drawBackups() {
+  const { databases, volumes = [], clusterBackup } = cluster.status;
+  section("backups", "Backups", ["Of", "Last backup", "Last restore drill", "Now"], [
+    ...databases.map((database) => backupRow(`database ${database.name}`, database.backup)),
+    // The name of a volume without a backup is generated, and its source is what the stack file says.
+    ...volumes.filter((volume) => volume.backup || !volume.disposable).map((volume) =>
+      backupRow(`volume ${volume.backup ? volume.name : volume.source}`, volume.backup, volume.obstacle)),
+    ...(clusterBackup ? [backupRow("the cluster", clusterBackup)] : []),
+  ]);
 }
 
 function drawChecks() {
@@ -246,7 +315,7 @@ function drawChecks() {
     site.certificateExpiresMilliseconds ? ago(site.certificateExpiresMilliseconds) : "–",
   ]));
   section("alerts", "Alerts", ["Since", "State", "Alert"], [...measured.alerts].reverse().map((alert) => [
-    clock(alert.startedMilliseconds), alert.resolvedMilliseconds ? span("good", "resolved") : span("bad", "firing"), alert.summary,
+    clock(alert.startedMilliseconds), alert.resolvedMilliseconds ? span("good", "resolved") : span("bad", "firing"), readable(alert.summary),
   ]));
 }
 
@@ -265,13 +334,8 @@ function drawWork() {
       span({ ready: "good", unused: "muted" }[volume.state] ?? "warn", volume.progress ?? volume.state),
       volume.mounts.length ? volume.mounts.map(mountChip) : "–",
     ]));
-  const result = (last) => (last ? span(last.outcome === "succeeded" ? "good" : "bad", `${last.outcome}, ${ago(last.endedMilliseconds)}`) : "none yet");
-  section("backups", "Backups", ["Database", "Last backup", "Last restore drill", "Now"],
-    cluster.status.databases.filter((database) => database.backup).map(({ name, backup }) => [
-      name, result(backup.lastBackup), result(backup.lastDrill), backup.running ? `${backup.running.kind}: ${backup.running.progress}` : "–",
-    ]));
-  section("history", "Intent log", ["Time", "By", "Intent"], [...cluster.history].reverse().map((record) => [
-    clock(record.wallClockMilliseconds), record.origin, [record.summary, record.reason && span("bad", ` (refused: ${record.reason})`)],
+  section("history", "Changes by operators", ["Time", "By", "Change"], [...cluster.history].reverse().map((record) => [
+    clock(record.wallClockMilliseconds), operatorName(record.origin), [record.summary, record.reason && span("bad", ` (refused: ${readable(record.reason)})`)],
   ]));
 }
 
@@ -279,7 +343,7 @@ function draw() {
   if (!cluster) return;
   const { status, services } = cluster;
   const moving = services.filter((service) => ["updating", "rollingBack"].includes(service.rollout?.phase));
-  byId("about").textContent = `cluster ${status.cluster} · answered by ${status.answeredBy}`;
+  byId("about").textContent = `cluster ${clusterName(status.cluster)} · answered by ${status.answeredBy}`;
   if (!document.body.classList.contains("stale")) drawProblems(moving);
   drawRollouts(moving);
   drawOperations();
@@ -287,6 +351,8 @@ function draw() {
   drawPlots();
   drawServices();
   drawChecks();
+  drawCaches();
+  drawBackups();
   drawWork();
   choices("log-service", [...services].sort((a, b) => !!a.job - !!b.job).map((service) => service.name));
 }
@@ -302,11 +368,14 @@ async function get(path) {
 async function loadLogs() {
   const service = byId("log-service").value;
   if (!service) return;
-  const lines = await get(`logs?service=${encodeURIComponent(service)}`);
+  const { lines, gaps } = await get(`logs?service=${encodeURIComponent(service)}`).then(
+    ({ lines, unreachable }) => ({ lines, gaps: Object.entries(unreachable).map(([node, reason]) => `The lines of node ${node} are missing: ${reason}`) }),
+    (error) => ({ lines: [], gaps: [`The log cannot be reached: ${error.message}`] }));
   if (service !== byId("log-service").value) return;
+  fill("log-gaps", gaps.map((gap) => element("p", "gap", gap)));
   const box = byId("logs");
   const follows = box.scrollHeight - box.scrollTop - box.clientHeight < 20;
-  fill("logs", lines.length === 0 && span("muted", "No lines."), lines.map((line) =>
+  fill("logs", lines.length === 0 && gaps.length === 0 && span("muted", "No lines."), lines.map((line) =>
     element("div", "", span("muted", `${clock(line.wallClockMilliseconds)} ${line.slot}@${line.node} `), line.text)));
   if (follows) box.scrollTop = box.scrollHeight;
 }
@@ -323,7 +392,9 @@ async function loadCluster() {
 }
 
 async function loadMeasurements() {
+  const askedAt = Date.now();
   measured = await get("measurements");
+  measuredAt = askedAt;
   draw();
 }
 
