@@ -51,6 +51,8 @@ extension FeatureLevel {
   static let forgetsVolumes = FeatureLevel(rawValue: 13)
   /// A service can have `RestartPolicy.isUnstated`.
   public static let knowsUnstatedRestarts = FeatureLevel(rawValue: 13)
+  /// A service can have a `ReplicaOrigin`, so a stack file without `replicas` keeps a manual scale.
+  public static let keepsManualScales = FeatureLevel(rawValue: 13)
   /// A database can have a `ClientScope`.
   public static let scopesDatabaseClients = FeatureLevel(rawValue: 13)
   /// The rollback of a major upgrade replaces the stack's tasks and flushes its caches, as a restore does.
@@ -81,6 +83,9 @@ extension Intent {
     case .deploy(let stack) where stack.sharedVolumes != nil: .sharesVolumes
     case .deploy(let stack) where stack.services.contains(where: { $0.restart.isUnstated != nil }):
       .knowsUnstatedRestarts
+    case .deploy(let stack) where stack.services.contains(where: { $0.replicaOrigin != nil }):
+      .keepsManualScales
+    case .edit(let edit) where edit.hasReplicaOrigin: .keepsManualScales
     case .deploy(let stack) where stack.databases.contains(where: { $0.clientScope != nil }):
       .scopesDatabaseClients
     case .volume(.shared): .sharesVolumes

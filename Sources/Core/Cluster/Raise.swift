@@ -1,6 +1,6 @@
 /// An entry that raises the feature level, with the migrations that bring the state up to the new level's rules.
 ///
-/// A migration runs when its own level is crossed, and one raise may cross many. The migrations run in three stages,
+/// A migration runs when its own level is crossed, and one raise may cross many. The migrations run in four stages,
 /// each at the place in `State.runPasses` where its resource has its pass, and within a stage by level.
 struct Raise {
   let former: FeatureLevel
@@ -24,6 +24,10 @@ extension State {
     if raise.crossesOrRepeats(.remembersWithheldSecrets) { recordWithheldSecrets() }
     // A repetition frees the names that a plain deployer has removed since.
     if raise.crossesOrRepeats(.authorizesFailures) { recordReservedImages(of: stacks, by: .admin) }
+  }
+
+  mutating func migrateServices(at raise: Raise) {
+    if raise.crosses(.keepsManualScales) { workloads.markUnknownReplicaOrigins() }
   }
 
   mutating func migrateGroups(at raise: Raise) {

@@ -25,6 +25,7 @@ extension State {
     if !outcome.isRefused, featureLevel >= .remembersRecoveredKeys { recordRecoveredKeys(after: intent) }
     if !outcome.isRefused, featureLevel >= .authorizesFailures { recordReservedImages(after: proposal) }
     if let raise { migrateAccess(at: raise) }
+    if let raise { migrateServices(at: raise) }
     // Routes follow the declared services, and remove those that have handed theirs over.
     if case .accepted = outcome { followRoutes(after: oldRoutes, time: time) }
     // Jobs follow their services, and the gates of updates follow the jobs' runs.

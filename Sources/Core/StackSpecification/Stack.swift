@@ -42,6 +42,8 @@ public struct Service: Hashable, Codable, Sendable {
   public var name: String
   public var template: TaskTemplate
   public var mode: Mode
+  /// Nil if the stack file has set the number in `mode`. A job and a global service are deployed without it.
+  public var replicaOrigin: ReplicaOrigin?
   public var placement: Placement
   public var restart: RestartPolicy
   public var update: UpdatePolicy

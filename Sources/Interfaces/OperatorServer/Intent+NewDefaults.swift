@@ -7,6 +7,9 @@ extension Intent {
     if state.featureLevel < .knowsUnstatedRestarts {
       for place in stack.services.indices { stack.services[place].restart.isUnstated = nil }
     }
+    if state.featureLevel < .keepsManualScales {
+      for place in stack.services.indices { stack.services[place].replicaOrigin = nil }
+    }
     // Otherwise the database would count as one from before scopes, and no later deploy would close it.
     for (place, database) in stack.databases.enumerated() where database.clientScope == nil {
       guard state.databases[database.name]?.specification.clientScope != nil else { continue }

@@ -122,7 +122,8 @@ struct OperatorRoutes {
         intent.keyingBuilds(in: state).addingVolumeSecrets().droppingDefaults(unknownTo: state),
         request: request.requestID,
         origin: caller.origin))
-    let warnings = (review.openingWarnings + review.warnings + ending.map(\.warning)).map(\.text)
+    var warnings = (review.openingWarnings + review.warnings + ending.map(\.warning)).map(\.text)
+    if case .deploy(let stack) = intent { warnings += state.services.undoneScales(by: stack).map(\.text) }
     if reply.outcome != .refused, !warnings.isEmpty { reply.warnings = warnings }
     return reply
   }

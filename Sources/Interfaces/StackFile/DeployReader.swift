@@ -5,7 +5,10 @@ internal import Timing
 enum DeployReader {
   static func read(_ element: Element, into service: inout Service) {
     guard let record = Record(element, ServiceKeys.deploy) else { return }
-    service.mode = readMode(record)
+    if let mode = readMode(record) {
+      service.mode = mode
+      service.replicaOrigin = nil
+    }
     service.labels = record["labels"]?.settings(check: checkLabel) ?? []
     if let update = record["update_config"] { readUpdate(update, isRollback: false, into: &service.update) }
     if let rollback = record["rollback_config"] {
@@ -40,9 +43,10 @@ enum DeployReader {
       remedy: "write a port from 1 to 65535, or `true` for 6082, or leave the label out")
   }
 
-  private static func readMode(_ record: Record) -> Service.Mode {
+  /// Nil for a replicated service without `replicas`.
+  private static func readMode(_ record: Record) -> Service.Mode? {
     let replicas = record["replicas"]?.integer(0...Service.maximumReplicas)
-    guard let element = record["mode"] else { return .replicated(replicas ?? 1) }
+    guard let element = record["mode"] else { return replicas.map(Service.Mode.replicated) }
     switch element.optionalText() {
     case "global", "global-job":
       if replicas != nil {
@@ -56,7 +60,7 @@ enum DeployReader {
         "`\(mode)` is neither `replicated` nor `global`",
         remedy: "a job has the mode `replicated-job` or `global-job`")
     }
-    return .replicated(replicas ?? 1)
+    return replicas.map(Service.Mode.replicated)
   }
 
   private static func readUpdate(_ element: Element, isRollback: Bool, into policy: inout UpdatePolicy) {

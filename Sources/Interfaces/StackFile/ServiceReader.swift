@@ -22,6 +22,7 @@ struct ServiceReader {
     template.secrets = SecretMountReader(definitions: definitions.secrets).read(
       record, beside: template.mounts)
     var service = Service(name: name, template: template)
+    service.replicaOrigin = .unstated
     if let restart = record["restart"] { readRestart(restart, into: &service.restart) }
     if let deploy = record["deploy"] { DeployReader.read(deploy, into: &service) }
     // Compose would leave it exited, and Swarm would repeat its work for ever.

@@ -13,6 +13,7 @@ struct ServiceTests {
     var expected = Service(name: "web", template: template)
     expected.restart = RestartPolicy(condition: .any, delay: .seconds(5))
     expected.restart.isUnstated = true
+    expected.replicaOrigin = .unstated
     #expect(service == expected)
     #expect(service.update.monitor == .seconds(5))
     #expect(service.template.stopGracePeriod == .seconds(10))

@@ -49,6 +49,30 @@ struct EffectTests {
     #expect(error?.message.contains("does not have a previous spec") == true)
   }
 
+  @Test("a scale stays through each client's deploy of a file without `replicas`")
+  mutating func manualScale() throws {
+    let file = #"services: {web: {image: "web:1"}}"#
+    func omittingReplicas(_ text: String) -> String { text.replacing(#/"Replicas":[0-9]+/#, with: "") }
+    try scene.deploy(file: file, as: "t")
+    let revision = scene.view.state.appliedIndex
+    try scene.update("/services/t_web", Self.replicas(1, 3))
+    try scene.deploy(file: file, as: "t")
+    scene.deployment = StackDeployment(stack: "t", start: 1)
+    try scene.update("/services/t_web", omittingReplicas)
+    #expect(try scene.service("t/web").mode == .replicated(3))
+    #expect(try scene.read("/services/t_web").values("Spec/Mode/Replicated/Replicas") == ["3"])
+
+    let shown = try scene.read("/services/t_web")
+    let stated = Self.replicas(3, 2)(try #require(shown["Spec"]).source)
+    let target = "/services/t_web/update?version=\(shown.values("Version/Index")[0])"
+    let warnings = try scene.write("POST", target, stated).warnings.map(\.text)
+    #expect(warnings.contains { $0.contains("undoes the manual scale to 3") })
+    try scene.send("POST", target, stated)
+    try scene.update("/services/t_web", omittingReplicas)
+    #expect(try scene.service("t/web").mode == .replicated(1))
+    #expect(scene.view.state.services[ServiceName(stack: "t", service: "web")]?.revision == revision)
+  }
+
   @Test("a rollback in the middle of an update keeps the tasks that were not replaced")
   mutating func interruptedUpdate() throws {
     let revision = try #require(scene.view.state.services[Scene.web]?.revision)

@@ -47,6 +47,22 @@ struct InspectTests {
     }
   }
 
+  @Test("`plan` and `deploy` keep a manual scale, or say that the file's number undoes it")
+  func manualScale() async throws {
+    try await Self.withDeployedStack { ana async throws in
+      let file = "\(ana.home)/stack.yml"
+      #expect(try await ana.tercet("scale", "shop/web=2", "shop/worker=3", "--detach").code == 0)
+      let plan = try await ana.tercet("plan", file)
+      #expect(plan.output.contains("1 to change") && plan.output.contains("manual scale to 2"), "\(plan)")
+      let deploy = try await ana.tercet("deploy", file, "--detach")
+      #expect(
+        deploy.errors.contains("shop/web: the deploy undoes the manual scale to 2")
+          && !deploy.errors.contains("scale to 3"), "\(deploy)")
+      #expect(try await ana.tercet("inspect", "shop/worker").output.contains("replicas: 3"))
+      #expect(try await ana.tercet("plan", file).code == 0)
+    }
+  }
+
   @Test("a viewer may list, but not inspect")
   func viewer() async throws {
     let manager = FakeManager.withDatabase()

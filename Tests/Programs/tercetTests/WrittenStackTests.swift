@@ -25,6 +25,7 @@ struct WrittenStackTests {
     throws
   {
     var stack = original
+    stack.services = stack.services.map { $0.keepingReplicas(of: nil) }
     // The file has only the path of each content, so all get the same content.
     stack.secrets = stack.secrets?.map {
       SecretDefinition($0.id, content: SecretContent(Array("content".utf8)), isTemplate: $0.isTemplate)
@@ -33,7 +34,8 @@ struct WrittenStackTests {
       let (text, hidden) = try WrittenStack.file(of: stack, reveals: reveals)
       let variables = Dictionary(
         uniqueKeysWithValues: hidden.names.map { ($0, hidden.values[$0] ?? "content") })
-      let again = try read(Terminal.pipe.escaped(text), variables: variables)
+      var again = try read(Terminal.pipe.escaped(text), variables: variables)
+      again.services = again.services.map { $0.keepingReplicas(of: nil) }
       let changes = Plan(from: stack, to: again).changes.map { "\($0.name): \($0.keys)" }
       let isSame = again == stack
       #expect(isSame, "\(changes)\n\(text)", sourceLocation: sourceLocation)

@@ -47,7 +47,12 @@ struct ReleasedStoreTests {
     let before = try store.finalState()
     let after = try store.raisedState()
     #expect(after.featureLevel == .current)
-    #expect(after.services.values.map(\.specification) == before.services.values.map(\.specification))
+    var services = before.services.values.map(\.specification)
+    for (place, service) in services.enumerated() where service.job == nil {
+      // An operator may have scaled it.
+      if case .replicated(2...) = service.mode { services[place].replicaOrigin = .unknown }
+    }
+    #expect(after.services.values.map(\.specification) == services)
     #expect(Array(after.tasks.values) == Array(before.tasks.values))
     #expect(after.databases.values.map(\.mode) == before.databases.values.map(\.mode))
     #expect(try State(decoding: after.encoded()) == after)

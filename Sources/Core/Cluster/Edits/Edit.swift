@@ -69,6 +69,10 @@ public struct Edit: Hashable, Sendable {
     }
   }
 
+  var hasReplicaOrigin: Bool {
+    if case .service(let service, _, _, _) = change { service.replicaOrigin != nil } else { false }
+  }
+
   /// The stack whose service it deploys.
   var deployedStack: String? {
     if case .service(_, let stack, _, _) = change { stack } else { nil }

@@ -154,7 +154,7 @@ extension State {
     in deployment: UInt64? = nil
   ) -> Outcome {
     let others = services.declared(inStack: name.stack).filter { $0.name != name.service }
-    var draft = Stack(name: name.stack, services: others + [service])
+    var draft = services.keepingReplicas(in: Stack(name: name.stack, services: others + [service]))
     draft.images = login.map { StackImages(logins: [$0]) }
     do throws(SecretRefusal) { draft = try secrets.resolved(draft, certificates: certificates) } catch {
       return .refused(reason: error.reason)

@@ -45,6 +45,7 @@ extension ServiceState {
     if case .replicated(let count) = specification.mode {
       check((0...Service.maximumReplicas).contains(count), "a service's replicas stay within their limit")
     }
+    check(specification.replicaOrigin != .unstated, "a deploy has settled a service's number of replicas")
     check(revisions.lazy.map(\.number).ascends(), "a service's revisions are sorted, each number once")
     check(
       template(of: revision) == specification.template, "the revision in force has the service's template")

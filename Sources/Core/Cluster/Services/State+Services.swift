@@ -13,7 +13,7 @@ extension State {
     let hasActiveNetwork = network?.isActive ?? false
     if featureLevel >= .balancesUDP, !hasActiveNetwork { stack = stack.withUDPOnHosts }
     if !hasActiveNetwork { stack = stack.withoutClientScopes }
-    stack = keepingBackupsUntilShared(in: stack)
+    stack = services.keepingReplicas(in: keepingBackupsUntilShared(in: stack))
     if let reason = refusal(of: stack) ?? imageRefusal(of: stack) { return .refused(reason: reason) }
     if let reason = ingresses.refusal(of: stack, nodes: nodes, range: network?.range) {
       return .refused(reason: reason)
@@ -24,6 +24,7 @@ extension State {
     stack.services = stack.services.map(sharedVolumes.marking)
     let images = (registryLogins, stackBuilds)
     stack = takeImages(of: stack)
+    workloads.takeReplicaOrigins(of: stack)
     let before = (services, databases, stacks, purgers, jobs)
     stacks.insertSorted(stack.name)
     let desired = Set(stack.services.map(\.name))

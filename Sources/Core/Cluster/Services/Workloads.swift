@@ -39,23 +39,6 @@ public struct Workloads {
     tasks.removeAll { $1.service == name }
   }
 
-  mutating func scale(_ name: ServiceName, to replicas: Int) -> Outcome {
-    guard let service = services[name] else { return .refused(reason: "there is no service \(name)") }
-    guard (0...Service.maximumReplicas).contains(replicas) else {
-      return .refused(reason: "replicas must be from 0 to \(Service.maximumReplicas), not \(replicas)")
-    }
-    guard service.specification.job == nil else {
-      return .refused(reason: "\(name) is a job: start it with `tercet job run \(name)`")
-    }
-    switch service.specification.mode {
-    case .global: return .refused(reason: "\(name) is global: it runs once on every node that fits")
-    case .replicated(replicas): return .unchanged
-    case .replicated:
-      services.update(name) { $0.specification.mode = .replicated(replicas) }
-      return .accepted
-    }
-  }
-
   mutating func finish(_ done: [TaskID], hasFailed: Bool) -> Outcome {
     guard done.allSatisfy({ tasks.has($0) }) else {
       return .refused(reason: "a task that is done is gone already")

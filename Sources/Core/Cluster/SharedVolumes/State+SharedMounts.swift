@@ -30,11 +30,13 @@ extension TaskTemplate {
 }
 
 extension Service {
-  /// Whether the two are equal but for `Mount.isShared`, which no operator has written.
+  /// Whether the two are equal but for `Mount.isShared` and `replicaOrigin`, which no operator has written.
   func isDeclared(like other: Service?) -> Bool {
     guard let other else { return false }
     let unshared = SharedVolumeMap()
-    return self == other || unshared.marking(self) == unshared.marking(other)
+    var own = self
+    own.replicaOrigin = other.replicaOrigin
+    return own == other || unshared.marking(own) == unshared.marking(other)
   }
 }
 

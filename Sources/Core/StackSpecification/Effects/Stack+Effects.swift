@@ -41,7 +41,8 @@ extension Service {
     // An update command reaches what the template does.
     _ =
       Service.init(
-        name:template:mode:placement:restart:update:rollback:labels:endpoint:job:updateCommands:dependencies:)
+        name:template:mode:replicaOrigin:placement:restart:update:rollback:labels:endpoint:job:updateCommands:
+        dependencies:)
     return labels.compactMap { ServiceLabel.effect(of: $0, on: self) } + routeSecretEffects
       + (endpoint?.aliases ?? []).map { .network($0.network) }
       + internalNetworks.map { StackEffect.isolatesNetwork($0) }

@@ -17,9 +17,11 @@ extension Service: WireRecord {
     coder.field(34, &job)
     coder.field(44, &updateCommands)
     coder.field(80, nonEmpty: &dependencies)
+    coder.field(81, &replicaOrigin)
   }
 }
 
+extension ReplicaOrigin: WireRepresentable {}
 extension RestartPolicy.Condition: WireRepresentable {}
 extension UpdatePolicy.FailureAction: WireRepresentable {}
 extension UpdatePolicy.Order: WireRepresentable {}

@@ -4,15 +4,21 @@ internal import NIOHTTP1
 // An update has the effect that it has in Swarm, also where Tercet's model would not change.
 
 extension SwarmView {
+  /// - Parameter body: the request's own JSON, which lacks the defaults that `specification` has.
   func replace(
-    _ known: NamedService, by specification: JSON, order: WrittenOrder, _ request: APIRequest,
+    _ known: NamedService, by specification: JSON, body: JSON, _ request: APIRequest,
     in write: inout Write
   )
     throws(APIError)
   {
     let name = known.name
     let old = Schema.service.normalized(self.specification(of: known))
+    let isFromStackFile = deployment(of: name.stack) != nil
+    let order = WrittenOrder(body: body, isFromStackFile: isFromStackFile)
+    let replicas = WrittenReplicas(
+      body: body, isFromStackFile: isFromStackFile, deployed: known.state.specification)
     var new = specification
+    if let count = replicas.kept { new["Mode"] = ["Replicated": JSON(["Replicas": count])] }
     guard new["Name"] ?? old["Name"] == old["Name"] else {
       throw APIError(at: "Name", "a service cannot be renamed")
     }
@@ -25,7 +31,7 @@ extension SwarmView {
     var reference = ServiceTranslation(view: self, name: name)
     let shown = try? reference.read(old)
     // Such a service can still be scaled or updated, but its file has to be corrected before the next deployment.
-    let accepted = deployment(of: name.stack) == nil ? reference.refusals : []
+    let accepted = isFromStackFile ? [] : reference.refusals
     guard let translated = try translate(&new, as: name, accepting: accepted, in: &write) else {
       throw APIError(.badRequest, "swarm-cronjob is not deployed: Tercet runs the jobs; remove the service")
     }
@@ -40,6 +46,8 @@ extension SwarmView {
     var service = merged ?? translated
     service.update.isStopFirstWritten = order.isStopFirst(
       after: old, recorded: known.state.specification.update.isStopFirstWritten)
+    if state.featureLevel >= .keepsManualScales { service.replicaOrigin = replicas.origin(of: service) }
+    if let warning = replicas.warning(for: service, named: name) { write.warnings.append(warning) }
     let login = try Self.login(request, for: service.with(imageOf: translated))
     chooseImage(for: &service, from: translated, known, UpdateRequest(old: old, new: new), login, in: &write)
     try submit(service, over: known, UpdateRequest(old: old, new: new), login: login, in: &write)

@@ -19,7 +19,7 @@ extension SwarmView {
         DeployWarning(.replacedService, "\(name.swarmName) is not deployed: \(Self.replacement)")
       ]
     } else if let known = state.services[name], try overtakesWriter(of: .service(name), in: name.stack) {
-      try replace((name, known), by: specification, order: order, request, in: &write)
+      try replace((name, known), by: specification, body: body, request, in: &write)
     } else if state.services.keys.contains(where: { $0.swarmName == name.swarmName }) {
       throw APIError(
         .conflict, "name conflicts with an existing object: service \(name.swarmName) already exists")
@@ -48,8 +48,7 @@ extension SwarmView {
     switch request.query["rollback"] ?? "" {
     case "", "none":
       let specification = try serviceSpecification(in: body, warnings: &write.warnings)
-      let order = WrittenOrder(body: body, isFromStackFile: deployment(of: name.stack) != nil)
-      try replace(known, by: specification, order: order, request, in: &write)
+      try replace(known, by: specification, body: body, request, in: &write)
     case "previous": try rollBack(known, in: &write)
     default: throw APIError(.badRequest, "invalid rollback: use `previous` or `none`")
     }

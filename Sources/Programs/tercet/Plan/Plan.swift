@@ -108,12 +108,15 @@ struct Plan: Encodable, Equatable {
     let new = stack.services
     return names(old.map(\.name), new.map(\.name)).compactMap { name in
       let before = old.first { $0.name == name }
-      let after = new.first { $0.name == name }?.keepingRestarts(of: before)
+      var after = new.first { $0.name == name }?.keepingRestarts(of: before).keepingReplicas(of: before)
+      let scaleEffect = after?.undoneScale(of: before)
+      // Only the number counts as a change, not who has set it.
+      after?.replicaOrigin = before?.replicaOrigin
       let orderEffect = before.flatMap { after?.effectOfWrittenOrder(replacing: $0) }
       if before?.withoutWrittenOrder == after?.withoutWrittenOrder, orderEffect == nil { return nil }
       let waitEffect =
         stack.hasAwaitedJobs ? after.flatMap { stack.effectOfAwaitedJobs(from: before, to: $0) } : nil
-      let effects = [effect(before, after) ?? orderEffect, waitEffect].compactMap(\.self)
+      let effects = [effect(before, after) ?? orderEffect, waitEffect, scaleEffect].compactMap(\.self)
       return Change(
         kind: .service, name: name, action: action(before, after),
         keys: keys(

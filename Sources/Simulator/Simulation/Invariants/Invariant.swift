@@ -148,6 +148,9 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case tasksStartWithFiles = "tasks-start-with-files"
   /// No server admits a mount that has read commits which its data lacks.
   case staleMountsAreLockedOut = "stale-mounts-are-locked-out"
+  /// A deploy without `replicas` keeps a manual scale above 0, and otherwise gives 1. Nothing else changes the number
+  /// unasked.
+  case manualScalesStay = "manual-scales-stay"
   /// A container starts with the secrets of its own revision, also after a rollback.
   case secretsMatchRevision = "secrets-match-revision"
   /// The database accepts the password of the version that a service runs, returns to, or keeps during a pause.

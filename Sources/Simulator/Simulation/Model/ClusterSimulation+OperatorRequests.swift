@@ -29,6 +29,14 @@ extension ClusterSimulation {
           to: index)
       ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
+    case .redeploy(let replicas):
+      return redeploy(ExampleStack.web.stack, via: index) { stack in
+        guard let web = stack.services.firstIndex(where: { $0.name == ExampleStack.web.service }) else {
+          return
+        }
+        stack.services[web].mode = .replicated(replicas ?? 1)
+        stack.services[web].replicaOrigin = replicas == nil ? .unstated : nil
+      }
     case .tolerance(let time): return [submit(.settings(.tolerance(Tolerance(time))), to: index)]
     case .rollBack: return [submit(.rollBack(ExampleStack.web), to: index)]
     case .rollBackStack: return [submit(.rollBackStack(ExampleStack.web.stack), to: index)]

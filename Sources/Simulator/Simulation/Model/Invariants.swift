@@ -10,6 +10,7 @@ struct Invariants: Sendable {
   private var requests = RequestRule()
   private var epochs = EpochRule()
   private var levels = LevelRule()
+  private(set) var replicas = ReplicaRule()
   /// Nil unless the scenario has deployers.
   var teams: TeamRule?
   /// The entries that these rules have seen.
@@ -63,6 +64,7 @@ struct Invariants: Sendable {
     appliedAnywhere = min(appliedAnywhere, raft.committedIndex)
     requests.forget(after: raft.committedIndex)
     epochs.forget()
+    replicas.forget()
     levels.forget(after: raft.committedIndex)
     teams?.loseEntries()
     states.forget(after: raft.committedIndex)
@@ -115,6 +117,7 @@ struct Invariants: Sendable {
       }
       requests.wrote(proposal, at: entry.position)
       epochs.wrote(proposal, at: entry.position)
+      replicas.wrote(proposal, at: entry.position)
       levels.wrote(proposal, at: entry.position)
       teams?.wrote(proposal, at: entry.position)
     }
@@ -149,6 +152,12 @@ struct Invariants: Sendable {
       if let text = requests.applied(position, state) {
         raft.fail(.appliedOnce, "\(node): \(text)", [node], index)
       }
+      replicas.applied(position, state)
+    }
+    if newest < state.appliedIndex {
+      replicas.forget()
+    } else if let text = replicas.check(state) {
+      raft.fail(.manualScalesStay, "\(node): \(text)", [node], newest)
     }
   }
 

@@ -153,11 +153,12 @@ struct LoadGenerator: Sendable {
     }
     let nodes = simulation.machines.map(\.name).filter { !unchecked.contains($0) }
     let ledger = simulation.newestState?.requests
+    let results = simulation.invariants.replicas.results
     return ([.replicas] + nodes.map { .drained(node: $0) }).flatMap {
       (register: ClusterSimulation.Register) in
       let first = register == .replicas ? initial : 0
       func operation(_ token: UInt64, _ call: ClusterSimulation.Call) -> RegisterHistory.Operation? {
-        Self.operation(call, on: register) {
+        Self.operation(call.writing(results[RequestID(high: 1, low: token)]?.last), on: register) {
           ledger?[RequestID(high: 1, low: token)]?.outcome.isRefused == false
         }
       }
@@ -166,7 +167,9 @@ struct LoadGenerator: Sendable {
       }
       // Until the recovery, any unanswered write may have been among the lost entries.
       let earlier = calls.filter { $0.call.called <= recovery.time }
-      let before = earlier.compactMap { Self.operation($0.call, on: register) { true } }
+      let before = earlier.compactMap { token, call in
+        Self.operation(call.writing(results[RequestID(high: 1, low: token)]?.first), on: register) { true }
+      }
       // Afterwards only the surviving writes count. A lost one that its client has repeated takes effect later.
       let surviving = earlier.compactMap { token, call -> RegisterHistory.Operation? in
         guard let answer = ledger?[RequestID(high: 1, low: token)] else { return nil }
@@ -201,5 +204,15 @@ struct LoadGenerator: Sendable {
       guard let write = call.write, write.register == register, isInLog() else { return nil }
       return RegisterHistory.Operation(.write(write.value), called: call.called, returned: .never)
     }
+  }
+}
+
+extension ClusterSimulation.Call {
+  /// A deploy without `replicas` writes a number that depends on its place in the log.
+  fileprivate func writing(_ replicas: Int?) -> Self {
+    guard let replicas else { return self }
+    var call = self
+    call.write?.value = replicas
+    return call
   }
 }

@@ -39,7 +39,7 @@ extension Incident {
     case .repository(.hang): .simulated
     case .file, .repository: .both
     case .operate(.cluster(let request, _), _): request.namesStack ? .both : .simulated
-    case .operate(.cancel, _): .simulated
+    case .operate(.cancel, _), .operate(.redeploy, _): .simulated
     case .operate(.replace, _), .operate(.add, _), .operate(.remove, _): .simulated
     case .operate(.database(.misconfigure, let name?), _) where name != ExampleStack.database: .simulated
     case .operate(.database(let operation, _), _): operation.runners

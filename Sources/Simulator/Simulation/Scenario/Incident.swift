@@ -353,6 +353,8 @@ public enum Operation: Hashable, Sendable {
   /// A failed update rolls back unless it `pauses`.
   case deploy(image: String, order: UpdatePolicy.Order, pauses: Bool = false)
   case scale(Int)
+  /// `redeploy replicas 2`, `redeploy replicas none`: the example stack again, with this `replicas` in its file.
+  case redeploy(replicas: Int?)
   /// `tolerance 5s`: `tercet cluster settings tolerance=5s`.
   case tolerance(Duration)
   /// `tercet rollback` of the web service.

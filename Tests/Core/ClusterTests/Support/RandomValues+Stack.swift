@@ -22,6 +22,7 @@ extension RandomValues {
       name: text(), template: template(), mode: serviceMode(), placement: placement(),
       restart: restartPolicy(), update: updatePolicy(), rollback: updatePolicy(), labels: settings())
     service.endpoint = optional { $0.serviceEndpoint() }
+    service.replicaOrigin = optional { $0.raw(3) }
     service.job = optional { $0.job() }
     service.dependencies = optional { [$0.text()] }
     service.updateCommands = optional {

@@ -31,6 +31,9 @@ extension EpisodeDrawing {
       )
       .at(4_000 + length, .heal(.all))
     case .scale, .restart, .purge: return ask(2)
+    case .redeploy:
+      guard !dice.isOne(in: 4, "no scale") else { return ask(3) }
+      return ask(3).at(-20 - dice.below(4_000, "scale"), ask: .scale(dice.below(6, "scaled tasks")))
     case .purgeBy:
       // A cache that is away gets it when it returns.
       return ask(2).at(-100, .varnish(.all, .unreachable)).at(length, .varnish(.all, .reachable))

@@ -83,6 +83,8 @@ struct EpisodeDrawing: Sendable {
     case .restore: return [.restore(.all)]
     case .deploy: return requests([deployment])
     case .scale: return requests([.scale(dice.below(8, "tasks"))])
+    case .redeploy:
+      return requests([.redeploy(replicas: dice.isOne(in: 4, "stated") ? 1 + dice.below(4, "tasks") : nil)])
     case .rollback: return requests([.rollBack])
     case .rollbackStack: return requests([.rollBackStack])
     case .restartService: return requests([.restart])

@@ -101,7 +101,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .promote, .takeOver: [.replication]
     case .database(let request, _): [topic(of: request)]
     case .tolerance: [.fencing]
-    case .deploy, .scale, .rollBack, .rollBackStack, .restart, .network, .label: [.services]
+    case .deploy, .scale, .redeploy, .rollBack, .rollBackStack, .restart, .network, .label: [.services]
     case .route: [.routes]
     case .team: [.roles]
     case .shared: [.sharedVolumes]

@@ -87,6 +87,7 @@ extension Operation {
       "deploy image \(image) order \(order == .startFirst ? "start-first" : "stop-first")"
         + (pauses ? " on-failure pause" : "")
     case .scale(let count): "scale \(count)"
+    case .redeploy(let replicas): "redeploy replicas \(replicas?.description ?? "none")"
     case .tolerance(let time): "tolerance \(Quantity.text(time))"
     case .rollBack: "rollback"
     case .rollBackStack: "rollback-stack"

@@ -10,6 +10,7 @@ enum Verb: String, CaseIterable {
   case spike, restore, label, shutdown
   case rollback
   case rollbackStack = "rollback-stack"
+  case redeploy
   case takeOver = "take-over"
   case restartService = "restart-service"
   case deploy, scale, promote, purge, drain, activate, forget, replace, add, remove, release, network,
@@ -103,7 +104,8 @@ extension ScenarioLine {
     case .repository: return .repository(try choice("a state of the repository"))
     case .restore: return .restore(try target())
     case .admin, .deployer, .shared: return try request(verb)
-    case .label, .rollback, .rollbackStack, .restartService, .takeOver, .tolerance, .route, .exports:
+    case .label, .redeploy, .rollback, .rollbackStack, .restartService, .takeOver, .tolerance, .route,
+      .exports:
       return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
       .network, .database, .volume, .stack, .cluster, .operation:
@@ -237,6 +239,9 @@ extension ScenarioLine {
       if pauses { try keyword("pause") }
       return .deploy(image: image, order: order == .startFirst ? .startFirst : .stopFirst, pauses: pauses)
     case .scale: return .scale(try count("a number of tasks", in: 0...1_000))
+    case .redeploy:
+      try keyword("replicas")
+      return .redeploy(replicas: skip("none") ? nil : try count("a number of tasks", in: 0...1_000))
     case .purge:
       let path = try word("a path such as /about")
       guard path.text.first == "/" else {
