@@ -53,6 +53,8 @@ extension FeatureLevel {
   public static let knowsUnstatedRestarts = FeatureLevel(rawValue: 13)
   /// A service can have a `ReplicaOrigin`, so a stack file without `replicas` keeps a manual scale.
   public static let keepsManualScales = FeatureLevel(rawValue: 13)
+  /// The uploads ahead of a deploy have a limit of their own, and can be withdrawn: `StoredSecret.Version.claims`.
+  static let withdrawsUploads = FeatureLevel(rawValue: 13)
   /// A database can have a `ClientScope`.
   public static let scopesDatabaseClients = FeatureLevel(rawValue: 13)
   /// The rollback of a major upgrade replaces the stack's tasks and flushes its caches, as a restore does.
@@ -88,6 +90,7 @@ extension Intent {
     case .edit(let edit) where edit.hasReplicaOrigin: .keepsManualScales
     case .deploy(let stack) where stack.databases.contains(where: { $0.clientScope != nil }):
       .scopesDatabaseClients
+    case .secret(.withdraw): .withdrawsUploads
     case .volume(.shared): .sharesVolumes
     case .backup(_, .begin(let request)) where request.source?.includesFiles ?? false: .sharesVolumes
     case .slotData: .keepsAnonymousVolumes

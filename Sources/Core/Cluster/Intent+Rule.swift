@@ -226,7 +226,10 @@ extension Intent {
 
 extension SecretChange {
   fileprivate var scope: IntentRule.Scope {
-    if case .stage(let secret) = self { .secret(secret.id) } else { .cluster }
+    switch self {
+    case .stage(let secret), .withdraw(let secret): .secret(secret.id)
+    case .create, .remove, .withhold: .cluster
+    }
   }
 }
 

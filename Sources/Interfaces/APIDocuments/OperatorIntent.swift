@@ -53,6 +53,7 @@ internal import Raft
 ///     {"createSecret": {"id": {"kind": "secret", "name": "token"}, "version": "1", "content": "BASE64"}}
 ///     {"replaceSecret": {…as in createSecret…}}
 ///     {"stageSecret": {…as in createSecret; for a deploy that names this version without its content…}}
+///     {"withdrawSecret": {…as in createSecret, without content; takes one stageSecret back…}}
 ///     {"withholdSecret": {…as in createSecret; its name will give no deployer a right to it…}}
 ///     {"removeSecret": {"kind": "config", "name": "site_vcl"}}
 ///     {"renewCertificate": {"name": "shop/site"}}
@@ -113,6 +114,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case disableNetwork
   case createSecret(SecretDefinition, replaces: Bool)
   case stageSecret(SecretDefinition)
+  case withdrawSecret(SecretDefinition)
   case withholdSecret(SecretDefinition)
   case removeSecret(SecretID)
   case renewCertificate(String)
@@ -196,6 +198,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .disableNetwork: .network(.disable)
     case .createSecret(let secret, let replaces): .secret(.create(secret, replaces: replaces))
     case .stageSecret(let secret): .secret(.stage(secret))
+    case .withdrawSecret(let secret): .secret(.withdraw(secret))
     case .withholdSecret(let secret): .secret(.withhold(secret))
     case .removeSecret(let id): .secret(.remove(id))
     case .renewCertificate(let name): .certificate(name, .renew)
@@ -218,7 +221,7 @@ extension OperatorIntent: Codable {
     case beginRehearsal, confirmRecovery, expectData, adoptDatabase
     case rollBack, rollBackStack, restart, label
     case enableNetwork, joinNetwork, disableNetwork
-    case createSecret, replaceSecret, stageSecret, withholdSecret, removeSecret
+    case createSecret, replaceSecret, stageSecret, withdrawSecret, withholdSecret, removeSecret
     case renewCertificate
     case upgradeDatabase, cancelReinit
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
@@ -365,6 +368,7 @@ extension OperatorIntent: Codable {
       self = .createSecret(
         try container.decode(SecretDefinition.self, forKey: kind), replaces: kind == .replaceSecret)
     case .stageSecret: self = .stageSecret(try container.decode(SecretDefinition.self, forKey: kind))
+    case .withdrawSecret: self = .withdrawSecret(try container.decode(SecretDefinition.self, forKey: kind))
     case .withholdSecret: self = .withholdSecret(try container.decode(SecretDefinition.self, forKey: kind))
     case .renewCertificate: self = .renewCertificate(try container.decode(Named.self, forKey: kind).name)
     case .removeSecret: self = .removeSecret(try container.decode(SecretID.self, forKey: kind))
@@ -468,6 +472,7 @@ extension OperatorIntent: Codable {
     case .createSecret(let secret, let replaces):
       try container.encode(secret, forKey: replaces ? .replaceSecret : .createSecret)
     case .stageSecret(let secret): try container.encode(secret, forKey: .stageSecret)
+    case .withdrawSecret(let secret): try container.encode(secret, forKey: .withdrawSecret)
     case .withholdSecret(let secret): try container.encode(secret, forKey: .withholdSecret)
     case .renewCertificate(let name): try container.encode(Named(name: name), forKey: .renewCertificate)
     case .removeSecret(let id): try container.encode(id, forKey: .removeSecret)

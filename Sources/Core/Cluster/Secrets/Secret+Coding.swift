@@ -20,6 +20,8 @@ extension StoredSecret.Version: WireRecord {
     coder.field(1, &version)
     coder.field(2, &content)
     coder.field(3, &stagedMilliseconds)
+    coder.field(4, &claims)
+    coder.field(5, &isPending)
   }
 }
 
@@ -37,6 +39,7 @@ extension SecretChange: WireRecord {
       $0.add(3, Self.stage) { if case .stage(let secret) = $0 { secret } else { nil } }
       $0.add(4, Self.remove) { if case .remove(let id) = $0 { id } else { nil } }
       $0.add(5, Self.withhold) { if case .withhold(let secret) = $0 { secret } else { nil } }
+      $0.add(6, Self.withdraw) { if case .withdraw(let secret) = $0 { secret } else { nil } }
     }
   }
 }

@@ -11,11 +11,20 @@ public struct StoredSecret: Hashable, Sendable {
     public var content: SecretContent
     /// When it was uploaded ahead of a deploy, in milliseconds since 1970; nil once a deploy has used it.
     var stagedMilliseconds: Int64?
+    /// The uploads of it that were not withdrawn. Commands that run at the same time may rely on the same version.
+    var claims: Int
+    /// Nothing but its claims keeps it, so it counts toward the limit of uploads, and not toward that of secrets.
+    var isPending: Bool
 
-    package init(version: String, content: SecretContent, stagedMilliseconds: Int64? = nil) {
+    package init(
+      version: String, content: SecretContent, stagedMilliseconds: Int64? = nil, claims: Int = 0,
+      isPending: Bool = false
+    ) {
       self.version = version
       self.content = content
       self.stagedMilliseconds = stagedMilliseconds
+      self.claims = claims
+      self.isPending = isPending
     }
   }
 
@@ -45,6 +54,8 @@ public enum SecretChange: Hashable, Sendable {
   case create(SecretDefinition, replaces: Bool)
   /// Uploads a version for a deploy that follows, whose own log entry would be too large with it.
   case stage(SecretDefinition)
+  /// Takes back one upload of a version, after its deploy has failed. The content is not needed.
+  case withdraw(SecretDefinition)
   case remove(SecretID)
   /// Sets `StoredSecret.isWithheld`, as an import does before it creates the secret. A missing one is staged.
   case withhold(SecretDefinition)
@@ -53,6 +64,7 @@ public enum SecretChange: Hashable, Sendable {
     switch self {
     case .create(let secret, let replaces): "\(replaces ? "set" : "create") \(secret.id)"
     case .stage(let secret): "upload \(secret.id)"
+    case .withdraw(let secret): "withdraw the upload of \(secret.id)"
     case .remove(let id): "remove \(id)"
     case .withhold(let secret): "withhold \(secret.id) from deployers"
     }

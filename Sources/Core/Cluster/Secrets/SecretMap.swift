@@ -1,7 +1,7 @@
 // The stored versions of secrets and configs.
 
 extension SecretMap {
-  /// All versions of all secrets together. Each snapshot holds them.
+  /// All versions of all secrets together, and again all pending uploads. Each snapshot holds them.
   public static let maximumSecretBytes = 32 << 20
 
   /// A staged version that no deploy has used is dropped after an hour.
@@ -51,6 +51,7 @@ extension SecretMap {
       }
       try checkTemplates(of: service)
     }
+    try checkRoom(forUploadsMountedBy: stack)
     for place in stack.databases.indices { stack.databases[place] = try resolved(stack.databases[place]) }
     for volume in stack.volumes ?? [] { try checkSecrets(of: volume) }
     for id in (stack.volumes ?? []).flatMap(\.usedSecrets) + (stack.certificates ?? []).flatMap(\.usedSecrets)
@@ -111,7 +112,11 @@ extension SecretMap {
   // MARK: Versions
 
   mutating func makeCurrent(_ secret: SecretDefinition, stack: String?, time: Int64) throws(SecretRefusal) {
-    try store(secret, stagedAt: nil)
+    var version = try checkedVersion(of: secret)
+    if !counts(secret) { try checkRoom(for: version.content.bytes.count, of: secret.id) }
+    version.unstage()
+    version.isPending = false
+    store(version, of: secret.id)
     update(secret.id) {
       if $0.current != secret.version { $0.updatedMilliseconds = time }
       $0.current = secret.version
@@ -119,44 +124,67 @@ extension SecretMap {
     }
   }
 
-  mutating func store(_ secret: SecretDefinition, stagedAt time: Int64?) throws(SecretRefusal) {
+  /// The stored version that the definition names, or else a new one with its content.
+  func checkedVersion(of secret: SecretDefinition) throws(SecretRefusal) -> StoredSecret.Version {
     if let error = secret.id.error { throw SecretRefusal(error) }
     guard (1...128).contains(secret.version.utf8.count) else {
       throw SecretRefusal("\(secret.id): a version has 1 to 128 bytes")
     }
-    var stored = self[secret.id] ?? StoredSecret(secret.id)
-    if let place = stored.versions.firstIndex(where: { $0.version == secret.version }) {
-      guard secret.content == nil || secret.content == stored.versions[place].content else {
+    if let stored = version(secret.version, of: secret.id) {
+      guard secret.content == nil || secret.content == stored.content else {
         throw SecretRefusal("\(secret.id): this version exists with other content")
       }
-      stored.versions[place].stagedMilliseconds = time
-    } else {
-      guard let content = secret.content else {
-        throw SecretRefusal("\(secret.id): the cluster lacks this version's content; deploy again")
-      }
-      if let error = content.error { throw SecretRefusal("\(secret.id): \(error)") }
-      let total = values.lazy.flatMap(\.versions).reduce(0) { $0 + $1.content.bytes.count }
-      guard total + content.bytes.count <= Self.maximumSecretBytes else {
-        throw SecretRefusal(
-          "\(secret.id): secrets and configs are limited to \(Self.maximumSecretBytes >> 20) MiB in all; remove some"
-        )
-      }
-      stored.versions.append(.init(version: secret.version, content: content, stagedMilliseconds: time))
+      return stored
     }
-    self[secret.id] = stored
+    guard let content = secret.content else {
+      throw SecretRefusal("\(secret.id): the cluster lacks this version's content; deploy again")
+    }
+    if let error = content.error { throw SecretRefusal("\(secret.id): \(error)") }
+    return StoredSecret.Version(version: secret.version, content: content)
   }
 
-  /// Drops the versions that are neither current, nor staged, nor mounted by a revision that is kept.
+  func version(_ version: String?, of id: SecretID) -> StoredSecret.Version? {
+    self[id]?.versions.first { $0.version == version }
+  }
+
+  /// Adds the version, or replaces the one of the same name.
+  mutating func store(_ version: StoredSecret.Version, of id: SecretID) {
+    var secret = self[id] ?? StoredSecret(id)
+    if let place = secret.versions.firstIndex(where: { $0.version == version.version }) {
+      secret.versions[place] = version
+    } else {
+      secret.versions.append(version)
+    }
+    self[id] = secret
+  }
+
+  /// Whether the version is stored, and counts toward `maximumSecretBytes`.
+  func counts(_ secret: SecretDefinition) -> Bool {
+    guard let stored = version(secret.version, of: secret.id) else { return false }
+    return !stored.isPending
+  }
+
+  func checkRoom(for bytes: Int, of id: SecretID) throws(SecretRefusal) {
+    let total = values.lazy.flatMap(\.versions).reduce(0) { $0 + ($1.isPending ? 0 : $1.content.bytes.count) }
+    guard total + bytes <= Self.maximumSecretBytes else {
+      throw SecretRefusal(
+        "\(id): secrets and configs are limited to \(Self.maximumSecretBytes >> 20) MiB in all; remove some")
+    }
+  }
+
+  /// Drops the versions that are neither current, nor staged, nor mounted by a revision that is kept. A claimed version is
+  /// pending while it is only staged.
   mutating func forgetUnusedVersions(of services: ServiceMap, time: Int64) {
     for secret in values where secret.versions.contains(where: { $0.version != secret.current }) {
-      func isKept(_ version: StoredSecret.Version) -> Bool {
-        let isStaged = version.stagedMilliseconds.map { time &- $0 < Self.stagingMilliseconds } ?? false
-        return version.version == secret.current || isStaged
-          || services.isMounted(version.version, of: secret.id)
-      }
-      guard !secret.versions.allSatisfy(isKept) else { continue }
       var rest = secret
-      rest.versions = secret.versions.filter(isKept)
+      rest.versions = secret.versions.compactMap { stored in
+        let isUsed = stored.version == secret.current || services.isMounted(stored.version, of: secret.id)
+        let isStaged = stored.stagedMilliseconds.map { time &- $0 < Self.stagingMilliseconds } ?? false
+        var version = stored
+        version.isPending = !isUsed && stored.claims > 0
+        return isUsed || isStaged ? version : nil
+      }
+      guard !rest.versions.map(\.isPending).elementsEqual(secret.versions.map(\.isPending)) else { continue }
       self[secret.id] = rest.versions.isEmpty ? nil : rest
     }
   }

@@ -80,10 +80,11 @@ extension State {
     do throws(SecretRefusal) {
       switch change {
       case .create(let secret, let replaces): try create(secret, replaces: replaces, time: time)
-      case .stage(let secret): try secrets.store(secret, stagedAt: time)
+      case .stage(let secret): try secrets.stage(secret, time: time, level: featureLevel)
+      case .withdraw(let secret): secrets.withdraw(secret)
       case .remove(let id): try removeSecret(id)
       case .withhold(let secret):
-        if secrets[secret.id]?.current == nil { try secrets.store(secret, stagedAt: time) }
+        if secrets[secret.id]?.current == nil { try secrets.stage(secret, time: time, level: featureLevel) }
         secrets.update(secret.id) { $0.isWithheld = true }
       }
     } catch {

@@ -50,8 +50,10 @@ struct Deploy: ClusterCommand {
       stack: stack, inactiveServices: contents.inactiveServices, directory: file.directory, prunes: prune,
       network: network, client: client
     ).run()
-    let upload = try await upload(stack, from: contents, client)
-    try await submit(upload, of: stack, client)
+    try await SecretUploads.withdrawingOnFailure(client) { uploads in
+      let upload = try await upload(stack, from: contents, with: &uploads, client)
+      try await submit(upload, of: stack, client)
+    }
     await printAssignedPorts(stack, client)
   }
 
@@ -63,9 +65,10 @@ struct Deploy: ClusterCommand {
   }
 
   /// Builds, pushes and pins the images, prints the warnings about nodes and placement, and uploads the secrets.
-  private func upload(_ stack: Stack, from contents: StackFile.Contents, _ client: OperatorClient)
-    async throws -> Upload
-  {
+  private func upload(
+    _ stack: Stack, from contents: StackFile.Contents, with uploads: inout SecretUploads,
+    _ client: OperatorClient
+  ) async throws -> Upload {
     async let warnings = stack.warnings(onNodesOf: client)
     let built = try await StackBuild(stack, from: contents, client).push(isSilent: cluster.json)
     let pinned = try await images.resolve(built.stack, buildable: contents.buildableServices, client)
@@ -73,7 +76,7 @@ struct Deploy: ClusterCommand {
     StandardError.warn(await warnings)
     let secrets = try await StackSecrets(of: pinned, client)
     if secrets.obstacles.isEmpty { try await checkForecast(for: secrets.planned, client) }
-    return Upload(deployment: try await secrets.upload(client), pushes: built.reports)
+    return Upload(deployment: try await secrets.upload(with: &uploads), pushes: built.reports)
   }
 
   /// Submits the deployment and waits for it. If an update command fails, its output is shown.

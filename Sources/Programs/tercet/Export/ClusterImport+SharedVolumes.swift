@@ -23,7 +23,10 @@ extension ClusterImport {
   func declareVolumes(mountedBy stack: Stack, among later: some Sequence<Stack>) async throws {
     for owner in later where !stack.sharedSources(of: owner).isEmpty {
       guard try await client.stack(named: owner.name) == nil else { continue }
-      _ = try await client.submit(.deploy(StackSecrets(of: owner.onlyDeclarations, client).upload(client)))
+      try await SecretUploads.withdrawingOnFailure(client) { uploads in
+        let declarations = try await StackSecrets(of: owner.onlyDeclarations, client).upload(with: &uploads)
+        _ = try await client.submit(.deploy(declarations))
+      }
     }
   }
 }

@@ -66,10 +66,20 @@ struct ClusterImport {
   /// Sets up everything but the stacks. Call it after `check`.
   func prepare(progress: (String) -> Void) async throws {
     try await revokeForgottenOperators(progress: progress)
-    // Before they exist, so that no deployer can mount one meanwhile.
-    for secret in export.secrets where export.withheldSecrets?.contains(secret.id) == true {
-      _ = try await client.submit(.withholdSecret(secret))
+    try await SecretUploads.withdrawingOnFailure(client) { uploads in
+      // Before they exist, so that no deployer can mount one meanwhile.
+      for secret in export.secrets where export.withheldSecrets?.contains(secret.id) == true {
+        try await uploads.add(secret, isWithheld: true)
+      }
+      try await setUpCluster(progress: progress)
+      for secret in export.secrets {
+        _ = try await client.submit(
+          .createSecret(secret, replaces: replaces || renewedSecrets.contains(secret.id)))
+      }
     }
+  }
+
+  private func setUpCluster(progress: (String) -> Void) async throws {
     try await setLabels()
     try await importSettings(progress: progress)
     if let settings = export.network { try await enableNetwork(settings, progress: progress) }
@@ -77,11 +87,6 @@ struct ClusterImport {
       progress("encrypting the cluster network")
       _ = try await NetworkCommand.Encrypt.change(to: true, client, timeout: .tenMinutes)
     }
-    for secret in export.secrets {
-      _ = try await client.submit(
-        .createSecret(secret, replaces: replaces || renewedSecrets.contains(secret.id)))
-    }
-    for secret in export.earlierSecrets { _ = try await client.submit(.stageSecret(secret)) }
   }
 
   /// Call it after `prepare`.
@@ -91,14 +96,25 @@ struct ClusterImport {
     for (place, stack) in stacks.enumerated() {
       progress("deploying \(stack.name)")
       try await declareVolumes(mountedBy: stack, among: stacks.dropFirst(place + 1))
-      var deployment = try await StackSecrets(of: stack, client).upload(client)
-      if isCurrent, stack.services.contains(where: \.hasReplicasWithVolume) { deployment.isImported = true }
-      let reply = try await client.submit(.deploy(deployment), prunes: prunes)
+      let reply = try await SecretUploads.withdrawingOnFailure(client) { uploads in
+        for secret in earlierSecrets(mountedBy: stack) { try await uploads.add(secret) }
+        var deployment = try await StackSecrets(of: stack, client).upload(with: &uploads)
+        if isCurrent, stack.services.contains(where: \.hasReplicasWithVolume) { deployment.isImported = true }
+        return try await client.submit(.deploy(deployment), prunes: prunes)
+      }
       StandardError.warn(ofManager: reply.warnings ?? [])
       for name in stack.backedUpNames { try await nameHistories(of: name) }
     }
     if let copies = export.soleCopies {
       _ = try await client.submit(.expectData(copies))
+    }
+  }
+
+  /// The versions that the stack's services run although they are not current, as after a rollback.
+  private func earlierSecrets(mountedBy stack: Stack) -> [SecretDefinition] {
+    let mounts = stack.services.flatMap { $0.template.secrets ?? [] }
+    return export.earlierSecrets.filter { secret in
+      mounts.contains { $0.id == secret.id && $0.version == secret.version }
     }
   }
 

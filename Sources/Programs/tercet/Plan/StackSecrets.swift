@@ -123,7 +123,7 @@ struct StackSecrets {
   /// Returns the stack to submit, after uploading contents that are too large to go with it.
   ///
   /// - Throws: `CommandFailure` if there are obstacles.
-  func upload(_ client: OperatorClient) async throws -> Stack {
+  func upload(with uploads: inout SecretUploads) async throws -> Stack {
     guard obstacles.isEmpty else {
       throw CommandFailure(.error, "nothing was changed: " + obstacles.joined(separator: "\n"))
     }
@@ -136,7 +136,7 @@ struct StackSecrets {
       } else if size <= room {
         room -= size
       } else {
-        _ = try await client.submit(.stageSecret(secret))
+        try await uploads.add(secret)
         result.secrets?[place].content = nil
       }
     }

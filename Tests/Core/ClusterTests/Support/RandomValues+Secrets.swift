@@ -21,16 +21,19 @@ extension RandomValues {
     secret.updatedMilliseconds = int64()
     secret.isWithheld = bool()
     secret.versions = list {
-      .init(version: $0.text(), content: $0.secretContent(), stagedMilliseconds: $0.optional { $0.int64() })
+      .init(
+        version: $0.text(), content: $0.secretContent(), stagedMilliseconds: $0.optional { $0.int64() },
+        claims: $0.int(), isPending: $0.bool())
     }
     return secret
   }
 
   mutating func secretChange() -> SecretChange {
-    switch below(4) {
+    switch below(5) {
     case 0: .create(secretDefinition(), replaces: bool())
     case 1: .stage(secretDefinition())
     case 2: .withhold(secretDefinition())
+    case 3: .withdraw(secretDefinition())
     default: .remove(secretID())
     }
   }
