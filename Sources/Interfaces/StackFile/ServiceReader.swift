@@ -30,6 +30,8 @@ struct ServiceReader {
     if isRestartUnset, record["deploy"] == nil, !service.isServer {
       service.restart.isUnstated = true
     }
+    // `tercet inspect` writes this key where it needs a `deploy` that the operator's file lacks, as after a scale.
+    if element.child("x-restart-unstated")?.bool() ?? false { service.restart.isUnstated = true }
     service.endpoint = EndpointReader(service: name, networks: definitions.networks).read(
       record, joined: template.networks)
     if service.labels.contains(where: RouteReader.reads) {

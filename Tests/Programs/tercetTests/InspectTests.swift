@@ -36,7 +36,7 @@ struct InspectTests {
   @Test("a plan of the output finds no change once the hidden values are supplied, also after a scale")
   func roundTrip() async throws {
     try await Self.withDeployedStack { ana async throws in
-      #expect(try await ana.tercet("scale", "shop/web=3", "--detach").code == 0)
+      #expect(try await ana.tercet("scale", "shop/web=3", "shop/worker=0", "--detach").code == 0)
       let inspect = try await ana.tercet("inspect", "shop")
       #expect(inspect.output.contains("replicas: 3") && !inspect.output.contains("hush"), "\(inspect)")
       let file = "\(ana.home)/inspected.yml"

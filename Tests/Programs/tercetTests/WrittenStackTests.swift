@@ -42,25 +42,40 @@ struct WrittenStackTests {
     }
   }
 
-  @Test(
-    "every example is read back as it is",
-    arguments: [
-      ["examples/shop/stack.yml"], ["examples/plone/stack.yml"],
-      ["examples/plone/stack.yml", "examples/plone/lab.yml"],
-      ["examples/plone/stack.yml", "examples/plone/monitoring.yml"],
-      ["examples/plone/stack.yml", "examples/plone/replicas.yml"],
-      ["examples/plone/stack.yml", "providers/rfc2136.yml"],
-      ["examples/django/compose.yaml", "examples/django/tercet.yaml"],
-    ])
+  private static let plone = "deploy/examples/plone/stack.yml"
+  private static let examples: [[String]] =
+    [
+      ["deploy/examples/shop/stack.yml"], [plone],
+      ["deploy/examples/django/compose.yaml", "deploy/examples/django/tercet.yaml"],
+      ["Tests/System/site/public/generated.yml", "deploy/examples/plone/cookieplone.yml"],
+    ] + ploneOverrides.map { [plone, "deploy/\($0).yml"] }
+  private static let ploneOverrides = [
+    "examples/plone/lab", "examples/plone/monitoring", "examples/plone/replicas", "providers/cloudflare",
+    "providers/hetzner-cloud", "providers/hetzner-robot", "providers/rfc2136", "providers/route53",
+  ]
+
+  @Test("every example is read back as it is", arguments: examples)
   func example(files: [String]) throws {
-    var sources = try StackArgument.sources(at: files.map { Repository.url("deploy/\($0)").path })
+    var sources = try StackArgument.sources(at: files.map { Repository.url($0).path })
     for place in sources.indices { sources[place].surroundings.variables = { Self.exampleVariables[$0] } }
     try Self.checkRoundTrip(of: try StackFile.parse(sources, stackName: "site").0)
   }
 
+  @Test("the list of examples has every stack file among the examples and the providers")
+  func allExamples() throws {
+    let examples = try FileManager.default.contentsOfDirectory(atPath: Repository.url("deploy/examples").path)
+    var files: Set<String> = []
+    for directory in examples.map({ "deploy/examples/\($0)" }) + ["deploy/providers"] {
+      let names = (try? FileManager.default.contentsOfDirectory(atPath: Repository.url(directory).path)) ?? []
+      files.formUnion(
+        names.filter { $0.hasSuffix(".yml") || $0.hasSuffix(".yaml") }.map { "\(directory)/\($0)" })
+    }
+    #expect(files == Set(Self.examples.joined().filter { $0.hasPrefix("deploy/") }))
+  }
+
   private static let exampleVariables = [
     "ACME_AUTHORITY": "stack.yml", "ACME_DIRECTORY": "https://ca.example.org/directory",
-    "BACKEND_IMAGE": "backend:1",
+    "BACKEND_IMAGE": "backend", "DB_PASSWORD": "f", "STACK_NAME": "site",
     "INGRESS_NAMES": "www.example.org", "INGRESS_NAME_SERVER": "ns1.example.org",
     "OTLP_ENDPOINT": "http://10.0.0.9:4318",
     "PLONE_ADDRESS": "203.0.113.10/24", "PLONE_ADMIN_PASSWORD": "a", "PLONE_BACKUP_PASSPHRASE": "b",

@@ -31,6 +31,7 @@ struct WrittenService {
     addRights(to: &fields)
     fields["depends_on"] = dependencies()
     fields["deploy"] = deploy()
+    fields["x-restart-unstated"] = .flag(service.restart.isUnstated != nil && fields["deploy"] != nil)
     return fields
   }
 
