@@ -88,6 +88,8 @@ function readable(text) {
 
 // --- Problems and rollouts
 
+const withCommands = (text) => text.split("`").map((part, index) => (index % 2 ? element("code", "", part) : part));
+
 // Each group is a cause: {message, code, effects, nextStep}, of which only the message is required.
 function verdict(className, text, groups, visitors) {
   Object.assign(byId("verdict"), { className, textContent: text });
@@ -99,7 +101,7 @@ function verdict(className, text, groups, visitors) {
     groups.map((cause) => element("div", "cause",
       element("b", "", readable(cause.message)), code(cause),
       cause.effects?.length > 0 && element("ul", "", cause.effects.map((effect) => element("li", "", readable(effect.message), code(effect)))),
-      cause.nextStep && element("p", "", span("muted", "Next: "), cause.nextStep))),
+      cause.nextStep && element("p", "", span("muted", "Next: "), withCommands(cause.nextStep)))),
     visitors && element("p", `visitors ${tone}`, visitors.summary));
 }
 
