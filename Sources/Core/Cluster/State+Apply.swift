@@ -77,10 +77,11 @@ extension State {
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }
     // An export follows every change, and would triple the history.
     if case .clusterBackup = proposal.intent, proposal.isFromController { return }
+    let note = proposal.intent.isPurge ? "" : noteOnReturnedJobs
     history.append(
       HistoryRecord(
         index: appliedIndex, wallClockMilliseconds: proposal.wallClockMilliseconds, origin: proposal.origin,
-        summary: proposal.intent.summary, outcome: outcome),
+        summary: proposal.intent.summary + note, outcome: outcome),
       isPurge: proposal.intent.isPurge)
   }
 }

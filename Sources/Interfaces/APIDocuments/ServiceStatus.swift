@@ -206,9 +206,12 @@ public struct RolloutStatus: Hashable, Codable, Sendable {
   public var fallback: UInt64?
   /// While it is paused: why the former revision does not start, unless `reason` says so.
   public var fallbackObstacle: String?
+  /// The jobs that shared the rejected change, and have returned to their former version too; otherwise missing.
+  public var returnedJobs: [String]?
 
-  /// The words that follow the reason for a pause.
+  /// The words that follow the reason for a pause or a rollback.
   package var fallbackNote: String {
+    if let returnedJobs { return returnedJobs.map { "; job \($0) has returned with it" }.joined() }
     if fallback != nil { return "; the former version takes the place of failed tasks" }
     guard let fallbackObstacle else { return "" }
     return "; the former version does not start again, because \(fallbackObstacle)"

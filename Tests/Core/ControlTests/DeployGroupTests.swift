@@ -147,6 +147,13 @@ struct DeployGroupTests {
     #expect(running == ["1", "1"] && templates[0] != templates[1])
     #expect(scene.state.services[name]?.specification.template == templates[change == .unrelated ? 1 : 0])
     #expect(scene.state.jobs[name]?.runs == [])
+    let returned = change == .unrelated ? [] : [name]
+    let notes = scene.state.history.intents.filter {
+      $0.summary.hasSuffix("; job shop/tidy returns with shop/web")
+    }
+    #expect(scene.state.returnedJobs(with: .web) == returned && notes.count == returned.count)
+    scene.accept(.restart(.web))
+    #expect(scene.state.returnedJobs(with: .web) == [])
   }
 
   @Test("a service that has finished stays under watch, and its crash fails the other")

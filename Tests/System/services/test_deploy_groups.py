@@ -6,9 +6,9 @@ from pathlib import Path
 
 import lab
 import pytest
-from checks import check
+from checks import check, wait_until
 from labs import Flavour
-from shop_cluster import SHOP, add_operator, fetch, stack_file, tercet
+from shop_cluster import SHOP, add_operator, fetch, new_path, stack_file, tercet
 
 PORT, ROLLED_BACK, CHANGES = 8091, 3, 2
 SERVE = "echo $$VERSION >/www/index.html; httpd -h /www -p 8080"
@@ -70,6 +70,62 @@ def test_shared_build() -> None:
     code, output = tercet("rollback", "--stack", "site")
     check(code == 0, f"the stack is rolled back: {output}")
     check_version("1")
+
+
+def deploy_config(stack: str, text: str) -> tuple[int, str]:
+    """A site that crashes unless its config is good, and a cron job that prints the same config."""
+    config = new_path("settings")
+    config.write_text(text)
+    common = {"image": "example/site:1", "configs": ["settings"], "stop_grace_period": "0s"}
+    web = {
+        "command": ["sh", "-c", 'case $$(cat /settings) in good*) sleep 86400;; esac; exit 7'],
+        "deploy": {
+            "update_config": {"monitor": "5s", "failure_action": "rollback"},
+            "rollback_config": {"monitor": "1s"},
+        },
+    }
+    labels = {"swarm.cronjob.enable": "true", "swarm.cronjob.schedule": "@yearly"}
+    tidy = {
+        "command": ["cat", "/settings"],
+        "deploy": {"replicas": 0, "labels": labels, "restart_policy": {"condition": "none"}},
+    }
+    file = {"services": {"web": common | web, "tidy": common | tidy}, "configs": {"settings": {"file": str(config)}}}
+    result: tuple[int, str] = tercet("deploy", "--stack", stack, stack_file(json.dumps(file)))
+    return result
+
+
+def test_reverted_file() -> None:
+    """A deploy of the reverted file ends the problem of a rollback, and its alert."""
+
+    def is_reported() -> bool:
+        problems = json.loads(tercet("status", "--json")[1])["problemDetails"]
+        return any(each["code"] == "rollout_rolled_back" and "reverted/" in each["message"] for each in problems)
+
+    def has_alert() -> bool:
+        return "reverted/web" in tercet("alert", "ls", "--open")[1]
+
+    check(deploy_config("reverted", "good")[0] == 0, "the first version is deployed")
+    check(deploy_config("reverted", "broken")[0] == ROLLED_BACK, "the second is rolled back")
+    check(is_reported(), "the rollback is a problem")
+    wait_until("it has an alert", has_alert)
+    code, output = deploy_config("reverted", "good")
+    check(code == 0, f"the reverted file is deployed: {output}")
+    check(not is_reported(), "the problem has ended")
+    wait_until("the alert has ended", lambda: not has_alert())
+    lab.tercet("remove", "--yes", "reverted")
+
+
+def test_job_returns() -> None:
+    """A cron job returns with the site whose broken config it shares, does not run for that, and is named."""
+    check(deploy_config("wiki", "good settings")[0] == 0, "the first version is deployed")
+    code, output = deploy_config("wiki", "broken settings")
+    check(code == ROLLED_BACK, f"the second is rolled back: {output}")
+    check(lab.tercet("job", "history", "wiki/tidy", "--json").strip() == "", "no run has started")
+    run = tercet("job", "run", "wiki/tidy")[1] + tercet("logs", "wiki/tidy")[1]
+    check("good settings" in run and "broken" not in run, f"the job has the former config: {run}")
+    check("job wiki/tidy has returned" in output.strip().splitlines()[-1], f"the deploy names the job: {output}")
+    check("job wiki/tidy returns with wiki/web" in lab.tercet("log"), "the history names the job")
+    lab.tercet("remove", "--yes", "wiki")
 
 
 def test_plan_confirms_no_password(monkeypatch: pytest.MonkeyPatch) -> None:

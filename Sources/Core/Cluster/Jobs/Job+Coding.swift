@@ -29,6 +29,16 @@ extension JobState: WireRecord {
     coder.field(9, &isAfterRecovery)
     coder.field(115, &ingressGeneration)
     coder.field(116, &observed)
+    coder.field(117, &rollback)
+  }
+}
+
+extension JobState.SharedRollback: WireRecord {
+  static let blank = Self(service: .blank, index: 0)
+
+  mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &service, required: "a service's name")
+    coder.field(2, &index)
   }
 }
 

@@ -28,10 +28,19 @@ public struct JobState: Hashable, Sendable {
   /// The services of `Job.runsAfterOutageOf` that have served since the job named them; sorted.
   var observed: [ObservedService] = []
 
+  /// Set while the job has an earlier version because of a service's rollback, and that rollback is reported.
+  var rollback: SharedRollback?
+
   public static let runsKept = 200
   /// Large runs shorten the history, so that snapshots stay small.
   static let taskRecordsKept = 2_000
   static let gapsKept = 8
+
+  struct SharedRollback: Hashable, Sendable {
+    var service: ServiceName
+    /// The entry that returned the job.
+    var index: UInt64
+  }
 
   struct Gap: Hashable, Sendable {
     var after: Int64

@@ -200,6 +200,11 @@ extension Workloads {
       // A running task keeps its revision; the next run takes the new one.
       if services[name]?.rollout != nil { services.update(name) { $0.rollout = nil } }
       if job.schedule == nil, jobs[name]?.schedule != nil { jobs.update(name) { $0.schedule = nil } }
+      if let cause = jobs[name]?.rollback?.service,
+        jobs[name]?.revision != revision || !(services[cause]?.isRejectingUpdate ?? false)
+      {
+        jobs.update(name) { $0.rollback = nil }
+      }
       // Without replicas no revision has run, so the first replica starts a run.
       let isIdle = job.runsOnDeploy && services[name]?.specification.mode == .replicated(0)
       guard jobs[name]?.revision != (isIdle ? 0 : revision) else { continue }

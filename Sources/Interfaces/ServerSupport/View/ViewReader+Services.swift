@@ -25,6 +25,9 @@ extension ViewReader {
     if service.isUnderWatch, let awaited = state.awaitedUpdate(of: name) {
       status.rollout?.reason = "it stays under watch until \(awaited) has finished"
     }
+    if service.isRejectingUpdate, case let jobs = state.returnedJobs(with: name), !jobs.isEmpty {
+      status.rollout?.returnedJobs = jobs.map(\.description)
+    }
     if state.isInLastDeploy(name) { status.inLastDeploy = true }
     if service.gate == .open, let fallback = service.activeFallback, fallback != service.revision {
       let obstacle = state.fallbackObstacle(of: name)

@@ -178,10 +178,14 @@ extension State {
       // A stack's rollback has asked for all of them.
       let isRequested =
         featureLevel >= .groupsUpdates && services[name]?.rollout?.phase == .rollingBack(.requested)
+      let rejected = services[name]?.revision ?? number
       workloads.takeBack(
         name, to: number, undoing: logins.last?.index ?? 0,
         isRequested ? .requested : name == failed ? cause : .failure("\(failed) was rolled back, and \(note)")
       )
+      if rejected > number, services[name]?.isRejectingUpdate ?? false, !isJob(name) {
+        takeBackJobs(sharingChangeWith: name, rejected: rejected)
+      }
     }
     tls.retireUnusedCertificates()
   }

@@ -35,7 +35,22 @@ extension State {
         obstacle(toReturning: other, to: former) == nil
       else { continue }
       workloads.takeBack(other, to: former, undoing: rejected, .failure("\(name) was rolled back"))
+      let rollback = JobState.SharedRollback(service: name, index: appliedIndex)
+      workloads.jobs.update(other) { $0.rollback = rollback }
     }
+  }
+
+  /// The jobs that have returned to an earlier version with a service, while its rollback is reported.
+  public func returnedJobs(with service: ServiceName) -> [ServiceName] {
+    jobs.compactMap { name, job in job.rollback?.service == service ? name : nil }
+  }
+
+  /// The history's words for the jobs that the last entry has returned; empty if there are none.
+  var noteOnReturnedJobs: String {
+    jobs.compactMap { name, job -> String? in
+      guard let rollback = job.rollback, rollback.index == appliedIndex else { return nil }
+      return "; job \(name) returns with \(rollback.service)"
+    }.joined()
   }
 }
 
@@ -56,6 +71,14 @@ extension Workloads {
 }
 
 extension ServiceState {
+  /// Whether a failed update is being rolled back, or has been and is still reported.
+  public var isRejectingUpdate: Bool {
+    switch rollout?.phase {
+    case .rollingBack(.failure)?, .rolledBack?: true
+    case .rollingBack(.requested)?, .updating?, .paused?, .completed?, nil: false
+    }
+  }
+
   /// A job that runs at each deploy may have migrated data, and keeps its version.
   fileprivate var followsRollbacks: Bool {
     guard let job = specification.job, updatedService == nil else { return false }
