@@ -101,6 +101,9 @@ extension TaskReport: WireRecord {
     coder.field(33, &identity)
     coder.field(34, &isHung)
     coder.field(35, &listensOnPort)
+    coder.field(36, &listeningPorts)
+    coder.field(37, &awaitsPorts)
+    coder.field(38, &missingPorts)
     coder.skipUnknownFields()
   }
 }

@@ -32,6 +32,10 @@ struct LocalFacts {
   var lastContainers: [ContainerObservation]?
   /// See `LocalTask.Stage.isAvoided`.
   var avoidedTasks: [TaskID] = []
+  /// The ports on which only some of a service's tasks listen.
+  var portSplits = SortedMap<ServiceName, [PortSurvey.Split]>()
+  /// See `TaskReport.awaitsPorts`.
+  var tasksAwaitingPorts: [TaskID] = []
   /// The tasks whose containers are being created.
   var launching: [TaskID] = []
   /// The tasks for which the node's network is set up.

@@ -78,6 +78,7 @@ package struct Reconciler: Sendable {
     ingress.votesAlone = votesAlone
     ingress.run(pass, state, into: &batch)
     batch.nextPass = min(batch.nextPass, ingress.nextPass)
+    services.surveyPorts(&pass, state)
     network.run(pass, state, into: &batch)
     mounts.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)

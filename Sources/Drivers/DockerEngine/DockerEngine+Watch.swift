@@ -56,6 +56,7 @@ extension DockerEngine {
     let (wakes, wake) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     let (failingChecks, noteFailingCheck) = AsyncStream.makeStream(
       of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    let (starts, noteStart) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     let (refreshes, noteRefresh) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { [client, socket = client.socket] in
@@ -99,6 +100,14 @@ extension DockerEngine {
           }
         }
       }
+      group.addTask {
+        for await _ in starts {
+          while await inventory.hasYoungContainers {
+            guard await pause(for: .nanoseconds(SocketTable.shortestInterval.nanoseconds)) else { return }
+            if await inventory.pollListeners() { wake.yield() }
+          }
+        }
+      }
       group.addTask { [self] in
         // A task of its own, because reading a large volume takes a while.
         for await _ in refreshes { await watchAnonymousVolumes(inventory) }
@@ -107,6 +116,7 @@ extension DockerEngine {
         func refresh() async throws {
           for changed in try await inventory.refreshed() { report(changed) }
           if await inventory.watchesProgress { noteFailingCheck.yield() }
+          noteStart.yield()
           noteRefresh.yield()
         }
         try await refresh()

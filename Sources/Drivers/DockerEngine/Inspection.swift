@@ -3,28 +3,44 @@ internal import Timing
 
 /// The driver's knowledge of one container.
 struct Inspection: Sendable {
+  /// Until this age, the periodic inspections are too rare for `SocketTable.isReadDue`.
+  private static let youth = Duration.seconds(100)
+
   var observation: ContainerObservation
   /// Nil unless the container runs and its process can be seen.
   var process: ContainerProcess?
   /// The container is unhealthy, or it is healthy and its last check has failed.
   var isFailing = false
-  private var listenersRead: ContinuousClock.Instant?
+  private var lastRead: (time: ContinuousClock.Instant, age: Duration)?
 
   init(observation: ContainerObservation) { self.observation = observation }
+
+  /// Whether its sockets have to be read between two inspections.
+  var isYoung: Bool { lastRead.map { $0.age + Self.time(since: $0.time) < Self.youth } ?? false }
 
   /// Reads the listening sockets if that is due, and otherwise keeps those of the last inspection.
   mutating func readListeners(after last: Inspection?, age: Duration) {
     guard let process else { return }
-    if let last, let read = last.listenersRead,
-      !SocketTable.isReadDue(
-        age: age, sinceLastRead: .seconds(Int((ContinuousClock.now - read).components.seconds)),
-        listensOnPort: last.observation.listensOnPort)
+    if let last, let read = last.lastRead,
+      !SocketTable.isReadDue(age: age, sinceLastRead: Self.time(since: read.time))
     {
       observation.listeners = last.observation.listeners
-      listenersRead = read
+      lastRead = read
     } else {
       observation.listeners = SocketTable.listeners(of: process)
-      listenersRead = .now
+      lastRead = (.now, age)
     }
+  }
+
+  /// Reads the listening sockets again if that is due. Returns whether they have changed.
+  mutating func pollListeners() -> Bool {
+    guard let read = lastRead else { return false }
+    let last = self
+    readListeners(after: last, age: read.age + Self.time(since: read.time))
+    return observation.listeners != last.observation.listeners
+  }
+
+  private static func time(since start: ContinuousClock.Instant) -> Duration {
+    .milliseconds(Int((ContinuousClock.now - start) / Swift.Duration.milliseconds(1)))
   }
 }

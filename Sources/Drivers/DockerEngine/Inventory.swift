@@ -6,7 +6,7 @@ internal import Timing
 actor Inventory {
   private struct Seen {
     let condition: String
-    let inspection: Inspection
+    var inspection: Inspection
     /// The inspection failed, so the observation rests on the container list alone.
     var isGuessed = false
   }
@@ -32,6 +32,8 @@ actor Inventory {
   var hasReported: Bool { reported != nil }
   var watchesProgress: Bool { !progress.isEmpty }
 
+  var hasYoungContainers: Bool { seen.values.contains(where: \.inspection.isYoung) }
+
   func has(_ container: String) -> Bool { seen[container] != nil }
 
   func isFailing(_ container: String) -> Bool { seen[container]?.inspection.isFailing == true }
@@ -40,6 +42,16 @@ actor Inventory {
   func sampleProgress() -> Bool {
     progress = progress.compactMapValues { $0.advanced() }
     return (reported ?? []).contains { $0.stall != stall(of: $0) }
+  }
+
+  /// Returns whether the next refresh has other sockets to report. The engine has no event for them.
+  func pollListeners() -> Bool {
+    var hasChanged = false
+    for (id, var known) in seen where known.inspection.isYoung {
+      if known.inspection.pollListeners() { hasChanged = true }
+      seen[id] = known
+    }
+    return hasChanged
   }
 
   private func stall(of container: ContainerObservation) -> Duration? {

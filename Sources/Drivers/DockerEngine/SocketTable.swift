@@ -3,16 +3,16 @@ internal import Timing
 
 /// Reads a container's listening TCP sockets from `/proc`, so its image needs no tools.
 enum SocketTable {
-  private static let longestStart = Duration.seconds(15 * 60)
-  private static let latePortInterval = Duration.seconds(60)
+  static let shortestInterval = Duration.milliseconds(250)
+  private static let longestInterval = Duration.seconds(60)
   private static let listeningState = "0A"
   /// Docker's resolver, which the engine opens in the container's network namespace.
   private static let resolver = IPAddress("127.0.0.11")
 
-  /// Whether a container's sockets are read again. Each read walks the machine's whole connection table, so after the
-  /// time that a start may take, it is repeated only rarely, and only while the program has opened no port.
-  static func isReadDue(age: Duration, sinceLastRead: Duration, listensOnPort: Bool) -> Bool {
-    age < longestStart || !listensOnPort && sinceLastRead >= latePortInterval
+  /// Whether a container's sockets are read again. Each read walks the machine's whole connection table, so the
+  /// interval grows with the container's age. A new port is noticed within about a tenth of that age.
+  static func isReadDue(age: Duration, sinceLastRead: Duration) -> Bool {
+    sinceLastRead >= min(.milliseconds(age.milliseconds / 10), longestInterval)
   }
 
   /// Sorted by port.

@@ -40,6 +40,7 @@ extension Balancing {
       try checkAddress(service.address)
       for port in service.httpPorts + service.tcpPorts { try checkPort(port, of: service.name) }
       try check(service.servers, havePorts: false)
+      for name in service.partialPorts.flatMap({ $0.servers + $0.closedPeers }) { try checkName(name) }
     }
     for database in routing.databases { try check(database) }
     for purger in routing.purgers {

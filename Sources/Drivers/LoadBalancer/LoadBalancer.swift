@@ -54,8 +54,8 @@ public actor LoadBalancer {
 
   /// Makes HAProxy balance exactly this.
   ///
-  /// On return, a removed server gets no new requests; `finishRequests` waits for its last ones. Tasks,
-  /// certificates and database roles change in the running worker. Any other change takes a reload, during which the
+  /// On return, a removed server gets no new requests; `finishRequests` waits for its last ones. Tasks, their
+  /// ports, certificates and database roles change in the running worker. Any other change takes a reload, during which the
   /// old worker finishes its sessions. The file is updated in both cases, for HAProxy's next start. An unchanged
   /// configuration is a no-op.
   ///
@@ -165,6 +165,8 @@ extension LoadBalancer {
     let unchanged = Set(applied?.databases ?? [])
     let changedDatabases = balancing.databases.filter { !unchanged.contains($0) }
     let keepsCertificates = applied?.certificates == balancing.certificates
+    let listeners = balancing.routing.map(ListenerMap.init)
+    let newListeners = listeners == applied?.routing.map(ListenerMap.init) ? nil : listeners
     applied = nil
     // A failover waits neither for the rendering nor for the disk. The second call reports errors.
     try? await setRoles(of: changedDatabases)
@@ -173,6 +175,7 @@ extension LoadBalancer {
     if rendering.isBehindProxy, !balancing.routed.isEmpty {
       try await configuration.provideFallbackCertificate()
     }
+    try await listeners?.store(at: configuration.listenerMapFile)
     let file = ConfigurationFile(path: configuration.file)
     let previous = await file.read()
     let layout = rendering.layout
@@ -180,7 +183,8 @@ extension LoadBalancer {
     // A check reads the configuration of all stacks. Roles are only numbers in the file, and the worker checks new tasks.
     if text != previous { try await replaceFile(with: text, isChecked: layout != appliedLayout) }
     do throws(LoadBalancerError) {
-      try await apply(rendering, layout: layout, keepsCertificates: keepsCertificates)
+      try await apply(
+        rendering, layout: layout, keepsCertificates: keepsCertificates, newListeners: newListeners)
     } catch {
       // HAProxy may restart at any time, so restore the file that it runs with.
       if let previous { _ = try? await file.write(previous, checkedBy: configuration.program) }
@@ -218,11 +222,15 @@ extension LoadBalancer {
     certificates = store
   }
 
-  private func apply(_ rendering: Rendering, layout: Int, keepsCertificates: Bool)
-    async throws(LoadBalancerError)
-  {
+  private func apply(
+    _ rendering: Rendering, layout: Int, keepsCertificates: Bool, newListeners: ListenerMap?
+  ) async throws(LoadBalancerError) {
     do throws(LoadBalancerError) {
       if try await worker.variable(Rendering.layoutVariable) == layout {
+        // The map comes first, so that a new server gets no traffic for a port that it has not opened.
+        if let newListeners {
+          try await worker.replace(.map, named: configuration.listenerMapFile, with: newListeners.entries)
+        }
         try await worker.setTasks(of: rendering.balancing.taskRoutes)
         if keepsCertificates || rendering.balancing.routed.isEmpty { return }
         return try await worker.setCertificates(certificates)

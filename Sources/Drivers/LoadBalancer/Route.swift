@@ -67,6 +67,7 @@ struct Route: Hashable {
       Server(name: $0.name, endpoint: $0.address, httpOptions: Self.pool, tcpOptions: Self.pool)
     }
     isProxy = service.isProxy
+    rules = [.http: [Rendering.useListener], .tcp: [Rendering.useListener]]
   }
 
   init(_ purger: ServiceRouting.PurgerRoute, socket: String) {

@@ -4,6 +4,22 @@ import Support
 // The changes that need no reload.
 
 extension Worker {
+  enum ListKind { case acl, map }
+
+  /// Replaces the entries of an ACL or a map atomically.
+  func replace(_ kind: ListKind, named name: String, with entries: [String]) async throws(LoadBalancerError) {
+    // The answer reads `New version created: 1`.
+    let answer = try await ask("prepare \(kind) \(name)")
+    guard let version = answer.split(whereSeparator: \.isWhitespace).last.flatMap({ Int($0) }) else {
+      throw .commandRefused("prepare \(kind) \(name)", answer: answer)
+    }
+    let draft = "\(kind) @\(version) \(name)"
+    let commands = entries.map { "add \(draft) \($0)" } + ["commit \(draft)"]
+    for start in stride(from: 0, to: commands.count, by: 100) {
+      try await command(commands[start...].prefix(100).joined(separator: "; "))
+    }
+  }
+
   /// Adds tasks first and removes others then, so that a service has a server at every moment.
   ///
   /// - Throws: `commandRefused` if a server has changed its address, which takes a reload.

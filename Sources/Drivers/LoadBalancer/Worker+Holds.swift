@@ -3,15 +3,7 @@ import Cluster
 extension Worker {
   /// Replaces the patterns of an ACL atomically.
   func replaceList(_ list: Int, with patterns: [String]) async throws(LoadBalancerError) {
-    // The answer reads `New version created: 1`.
-    let answer = try await ask("prepare acl #\(list)")
-    guard let version = answer.split(whereSeparator: \.isWhitespace).last.flatMap({ Int($0) }) else {
-      throw .commandRefused("prepare acl #\(list)", answer: answer)
-    }
-    let commands = patterns.map { "add acl @\(version) #\(list) \($0)" } + ["commit acl @\(version) #\(list)"]
-    for start in stride(from: 0, to: commands.count, by: 100) {
-      try await command(commands[start...].prefix(100).joined(separator: "; "))
-    }
+    try await replace(.acl, named: "#\(list)", with: patterns)
   }
 
   /// Adds this worker's running requests, open connections and database clients.

@@ -68,7 +68,9 @@ extension PacketFilter {
   private var portCheck: [String] {
     let port = "ip daddr . tcp dport"
     let ask = "update @just_asked { \(port) timeout 200ms } ct original zone set \(Self.firstZone) accept"
-    var rules = rule(where: { $0.targets.isEmpty }, { "ip daddr \($0) reject with tcp reset" })
+    let partial = plan.partialPorts.map { "\($0.address) . \($0.port)" }
+    var rules = partial.isEmpty ? [] : ["\(port) \(list(partial)) accept"]
+    rules += rule(where: { $0.targets.isEmpty }, { "ip daddr \($0) reject with tcp reset" })
     let others = rule(where: { !$0.targets.isEmpty }, { "ip daddr != \($0) accept" })
     guard !others.isEmpty else { return rules }
     rules += others

@@ -29,14 +29,10 @@ struct SocketTableTests {
   }
 
   @Test(
-    "an old container is read again once a minute, and only while it has no port",
-    arguments: [
-      (60, 1, true, true), (3_600, 600, true, false), (3_600, 59, false, false), (3_600, 60, false, true),
-    ])
-  func repetition(ageSeconds: Int, secondsSinceRead: Int, listens: Bool, isDue: Bool) {
+    "a container is read again after a tenth of its age, and at least once a minute",
+    arguments: [(5, 1, true), (60, 5, false), (60, 6, true), (3_600, 59, false), (3_600, 60, true)])
+  func repetition(ageSeconds: Int, secondsSinceRead: Int, isDue: Bool) {
     #expect(
-      SocketTable.isReadDue(
-        age: .seconds(ageSeconds), sinceLastRead: .seconds(secondsSinceRead), listensOnPort: listens) == isDue
-    )
+      SocketTable.isReadDue(age: .seconds(ageSeconds), sinceLastRead: .seconds(secondsSinceRead)) == isDue)
   }
 }

@@ -49,6 +49,41 @@ struct ServiceAddressTests {
     }
   }
 
+  @Test("a port's traffic goes to the tasks that listen on it, and to any task if none of those is in reach")
+  func partialPorts() async throws {
+    try await ProxyNode.run(3) { nodes in
+      // All tasks answer, so that no retry hides a wrong choice.
+      let own = [try await nodes[0].startTask(1), try await nodes[0].startTask(2)]
+      let others = [try await nodes[1].startTask(3), try await nodes[2].startTask(4)]
+      try await nodes[1].serve([others[0]])
+      try await nodes[2].serve([others[1]])
+      let node = nodes[0]
+      try await node.serve(own)
+      func servers(given ports: [ServiceRouting.PartialPort]) async throws -> Set<String?> {
+        node.routing.services[0].partialPorts = ports
+        try await node.apply()
+        var seen: Set<String?> = []
+        for _ in 0..<6 {
+          seen.insert(try await node.connect().request("POST /")["server"])
+          seen.insert(try await node.connect().ping())
+        }
+        return seen
+      }
+      #expect(try await servers(given: [.init(port: 8080, servers: ["2_0"])]) == ["2_0"])
+      #expect(try await servers(given: [.init(port: 9090, servers: ["2_0"])]) == ["1_0", "2_0"])
+      #expect(try await servers(given: [.init(port: 0, servers: ["1_0"])]) == ["1_0"])
+      let remote = [ServiceRouting.PartialPort(port: 8080, servers: [], closedPeers: ["n2"])]
+      try await eventually("the peer is known") { try await servers(given: remote) == ["4_0"] }
+      node.addUnrelatedService()
+      try await eventually("the new worker has the map") { try await servers(given: remote) == ["4_0"] }
+      try await nodes[2].serve([])
+      try await eventually("the own tasks take over") { try await servers(given: remote) == ["1_0", "2_0"] }
+      try await node.serve([])
+      try await eventually("the closed peer takes over") { try await servers(given: remote) == ["3_0"] }
+      withExtendedLifetime((own, others)) {}
+    }
+  }
+
   @Test("a greeting, a half-close, an upgrade and large headers pass, also through a peer")
   func protocols() async throws {
     try await ProxyNode.run(2) { nodes in

@@ -1,6 +1,7 @@
 """A task and its clients for test_network.py. It runs in a container, on the node's Python.
 
 serve        HTTP on 8000 and a UDP echo on 5300
+late         HTTP on each of PORTS, such as 8000,9000, after DELAY seconds for each
 listen PORT  accepts one connection on that port and ends
 others       print their result as JSON
 """
@@ -45,6 +46,14 @@ def serve():
     udp.bind(("", 5300))
     while True:
         udp.sendto(ZONE.encode(), udp.recvfrom(99)[1])
+
+
+def late():
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+    for port in os.environ["PORTS"].split(","):
+        time.sleep(float(os.environ["DELAY"]))
+        threading.Thread(target=Server(("", int(port)), Handler).serve_forever, daemon=True).start()
+    signal.pause()
 
 
 def listen(port):

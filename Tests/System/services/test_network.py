@@ -74,10 +74,10 @@ def inside(*arguments, **where):
 
 
 @contextmanager
-def requests_to(host):
+def requests_to(host, port=8000, **where):
     """Fails if a request does."""
     with subprocess.Popen(
-        [lab.SCRIPT, *command("repeat", host, 8000)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        [lab.SCRIPT, *command("repeat", host, port, **where)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
     ) as client:
         yield
         results, longest = json.loads(client.communicate(timeout=30)[0])
@@ -137,6 +137,70 @@ def test_refusal():
     with subprocess.Popen([lab.SCRIPT, *command("listen", 9, task="net_far", zone="b")], stdin=subprocess.DEVNULL):
         within(10, "the port opens", lambda: inside("connect", "far", 9) == "open")
     within(10, "the port is refused again", lambda: inside("connect", "far", 9) == REFUSED)
+
+
+def deploy_late(replicas, version="1", ports="9100,8000", order="start-first", **keys):
+    """A client in each zone, and a service without a health check or a declared port."""
+    search = service(replicas=replicas, environment={"VERSION": version, "PORTS": ports, "DELAY": "3"}, **keys)
+    search["entrypoint"] = [*PEER, "late"]
+    search["deploy"]["update_config"]["order"] = order
+    deploy("late", search=search, near=service("a"), far=service("b"))
+
+
+@contextmanager
+def requests_to_late():
+    with requests_to("search", task="late_near"), requests_to("search", task="late_far", zone="b"):
+        yield
+
+
+def late_answers(port=8000):
+    """From the client in each zone."""
+    return [inside("ask", "search", port, task="late_near"), inside("ask", "search", port, task="late_far", zone="b")]
+
+
+def wait_for_late_tasks():
+    wait_until("each zone's task answers", lambda: late_answers() == ["200a", "200b"])
+
+
+@pytest.mark.full
+def test_late_ports():
+    """No request fails while tasks that open their port after 6 s are added, restarted and updated."""
+    deploy_late(1)
+    wait_until("the first task answers", lambda: all(each.startswith("200") for each in late_answers()))
+    with requests_to_late():
+        lab.tercet("scale", "late/search=2")
+        wait_for_late_tasks()
+    with requests_to_late():
+        deploy_late(2, version="2", order="stop-first")
+        wait_for_late_tasks()
+    with requests_to("search", task="late_far", zone="b"):
+        lab.docker("a", "kill", containers("a", "late_search")[0])
+        wait_until("the task is replaced", lambda: containers("a", "late_search"))
+        wait_until("zone a uses the other task", lambda: late_answers() == ["200b", "200b"])
+        with requests_to("search", task="late_near"):
+            wait_for_late_tasks()
+    deploy_late(1, version="2")
+    with requests_to_late():
+        deploy_late(1, version="3")
+    lab.tercet("remove", "--yes", "late")
+
+
+@pytest.mark.full
+def test_moved_port():
+    """An update to another port ends, and meanwhile each version gets its own port's traffic."""
+    deploy_late(1, ports="8000")
+    wait_until("the first task answers", lambda: all(each.startswith("200") for each in late_answers()))
+    with ThreadPoolExecutor(1) as pool:
+        update = pool.submit(deploy_late, 1, ports="9000")
+        wait_until("the new port answers", lambda: all(each.startswith("200") for each in late_answers(9000)))
+        for port in (8000, 9000):
+            found = inside("many", "search", port, "GET /", 20, 2, task="late_near")
+            check(len(found) == 1 and list(found)[0].startswith("200"), f"port {port} has one server: {found}")
+        output = lab.tercet("ps", "late/search")
+        check("does not listen on port 8000 yet" in output, f"the wait is shown: {output}")
+        update.result()
+    within(10, "the old port is refused", lambda: late_answers() == [REFUSED, REFUSED])
+    lab.tercet("remove", "--yes", "late")
 
 
 @pytest.mark.full

@@ -40,6 +40,17 @@ public struct NetworkPlan: Hashable, Sendable {
     public var refusesSilence: Bool
   }
 
+  /// A TCP port of a service address.
+  public struct ServicePort: Hashable, Sendable {
+    public var address: IPAddress
+    public var port: Int
+
+    public init(address: IPAddress, port: Int) {
+      self.address = address
+      self.port = port
+    }
+  }
+
   /// A UDP port that every node publishes.
   public struct DatagramPort: Hashable, Sendable {
     public struct Target: Hashable, Sendable {
@@ -89,6 +100,8 @@ public struct NetworkPlan: Hashable, Sendable {
   public var confinesTraffic: Bool
   /// Containers connect only to each other and to the nodes. In a rehearsal they hold the secrets of a live site.
   public var blocksOutside = false
+  /// Only some tasks listen on these, so a `PortCheck` might ask the wrong one. They count as open.
+  public var partialPorts: [ServicePort] = []
 
   public var isEncrypted: Bool { topology.encryption == .on }
 }

@@ -14,6 +14,24 @@ public struct ServiceRouting: Hashable, Sendable {
     }
   }
 
+  /// A port on which only some of a service's tasks listen. Its traffic avoids the others while it can reach one that does.
+  public struct PartialPort: Hashable, Sendable {
+    /// Stands for every port that has no entry of its own.
+    public static let others = 0
+
+    public var port: Int
+    /// The names of this node's servers that listen on it.
+    public var servers: [String]
+    /// The peers that have tasks, none of which listens on it.
+    public var closedPeers: [String]
+
+    public init(port: Int, servers: [String], closedPeers: [String] = []) {
+      self.port = port
+      self.servers = servers
+      self.closedPeers = closedPeers
+    }
+  }
+
   public struct ServiceRoute: Hashable, Sendable {
     public var name: String
     public var address: String
@@ -24,6 +42,8 @@ public struct ServiceRouting: Hashable, Sendable {
     public var servers: [Balancing.Server]
     /// A cache or a router keeps more of its node's requests before they spill over.
     public var isProxy = false
+    /// Sorted by port.
+    public var partialPorts: [PartialPort] = []
 
     public init(
       name: String, address: String, httpPorts: [Int] = [], tcpPorts: [Int] = [], servers: [Balancing.Server]

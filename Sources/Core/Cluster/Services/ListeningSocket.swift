@@ -13,6 +13,7 @@ public struct ListeningSocket: Hashable, Sendable, CustomStringConvertible {
 
 extension ContainerObservation {
   private static let reportedListeners = 8
+  private static let reportedPorts = 64
 
   /// The sockets on these ports, if the node can reach none of them; otherwise empty.
   public func unreachableListeners(on ports: [Int]) -> [String] {
@@ -22,6 +23,12 @@ extension ContainerObservation {
 
   /// Whether the program is known to accept connections from outside its container.
   public var listensOnPort: Bool { (listeners ?? []).contains(where: isReachable) }
+
+  /// See `TaskReport.listeningPorts`.
+  public var listeningPorts: [Int] {
+    let ports = Set((listeners ?? []).filter(isReachable).map(\.port))
+    return ports.count <= Self.reportedPorts ? ports.sorted() : []
+  }
 
   private func isReachable(_ socket: ListeningSocket) -> Bool {
     socket.address.bytes.allSatisfy { $0 == 0 } || socket.address.description == address

@@ -29,7 +29,7 @@ public struct ContainerObservation: Hashable, Sendable {
   public var address: String?
   /// Milliseconds since 1970 by the engine's clock; 0 before it ran.
   public var startedMilliseconds: Int64 = 0
-  /// Nil if the driver has not read them; it repeats that only while the container is young.
+  /// Nil if the driver has not read them; it repeats that less often as the container gets older.
   public var listeners: [ListeningSocket]?
   /// `retries` × (`interval` + `timeout`) of the health check that the engine runs, which may be the image's. The driver
   /// need not tell it unless the container is unhealthy.
@@ -103,7 +103,7 @@ public struct TaskReport: Hashable, Sendable {
     case preparing
     /// It runs and has not passed its first health check; or it is no longer desired and gets no traffic.
     case starting
-    /// It runs and is healthy, but no traffic reaches it yet.
+    /// It runs and is healthy, but no traffic reaches it yet, or it still waits for a port.
     case healthy
     /// It runs, is healthy, and receives traffic at the published ports that it uses.
     case serving
@@ -139,6 +139,12 @@ public struct TaskReport: Hashable, Sendable {
   public var isHung = false
   /// Its program accepts TCP connections on an address that other containers can reach.
   public var listensOnPort = false
+  /// The ports of `listensOnPort`, sorted. Empty if there are more than 64, and from a node of 0.6.0.
+  public var listeningPorts: [Int] = []
+  /// It is not ready, because it does not listen yet as the service's other tasks do.
+  public var awaitsPorts = false
+  /// The ports of `awaitsPorts`, as far as their numbers are known.
+  public var missingPorts: [Int] = []
 
   public init(task: TaskID, name: String, phase: Phase) {
     self.task = task

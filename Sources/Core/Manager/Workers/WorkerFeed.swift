@@ -125,6 +125,7 @@ extension Report {
         name: description.name, zone: description.zone, address: description.address),
       process: 0, sequence: 0, appliedIndex: hasOrphans ? appliedIndex : 0)
     summary.tasks = tasks
+    summary.awaitsEngine = awaitsEngine
     summary.holds = holds
     // Only managers send images.
     summary.pullingImages = description.isManager ? pullingImages : pullingImages.map { _ in [] }

@@ -99,8 +99,18 @@ struct NetworkReconciler: Sendable {
     if var planner {
       planner.health = health(state, others: others, pass.facts)
       plan = plans.stableValue(for: planner) { $0.plan(reusing: &names) }
+      if !pass.facts.portSplits.isEmpty { plan?.partialPorts = partialPorts(state, pass.facts) }
     }
     if plan != network.applied || network.needsRepair { desired.append(.network(plan)) }
+  }
+
+  private func partialPorts(_ state: State, _ facts: LocalFacts) -> [NetworkPlan.ServicePort] {
+    facts.portSplits.flatMap { name, splits -> [NetworkPlan.ServicePort] in
+      guard let address = state.network?.serviceAddresses[name] else { return [] }
+      return splits.filter { $0.port != ServiceRouting.PartialPort.others }.map {
+        NetworkPlan.ServicePort(address: address, port: $0.port)
+      }
+    }
   }
 
   /// The health of each attached task. A task counts as healthy until this process has seen or heard otherwise, so that
@@ -112,7 +122,8 @@ struct NetworkReconciler: Sendable {
       let host = attachment.node
       let isDesired = if let known = state.tasks[task] { !known.isDone } else { false }
       if host == node {
-        health.append(Self.isObservedDown(task, facts) ? .down : isDesired ? .healthy : .uncertain)
+        let isReady = isDesired && !facts.tasksAwaitingPorts.contains(task)
+        health.append(Self.isObservedDown(task, facts) ? .down : isReady ? .healthy : .uncertain)
       } else if isDesired, state.nodes[host]?.health == .ready, !isReportedDown(task, on: host) {
         health.append(.healthy)
       } else {

@@ -40,6 +40,11 @@ extension BalancingPlanner {
       name: route.name, address: route.address, httpPorts: protocols.filter { $1 == .http }.map(\.0),
       tcpPorts: protocols.filter { $1 == .tcp }.map(\.0), servers: servers)
     result.isProxy = state.isProxy(name)
+    result.partialPorts = (portSplits[name] ?? []).compactMap { split -> ServiceRouting.PartialPort? in
+      let open = servers.filter { server in !split.closedTasks.contains { $0 == server.task } }
+      guard open.count < servers.count || !split.closedPeers.isEmpty else { return nil }
+      return .init(port: split.port, servers: open.map(\.name), closedPeers: split.closedPeers)
+    }
     return result
   }
 

@@ -8,6 +8,7 @@ struct BalancingPlanner: Equatable, Sendable {
   /// The node's healthy containers, and those of last resort.
   let containers: [ContainerObservation]
   let orphans: [RetainedOrphan]
+  let portSplits: SortedMap<ServiceName, [PortSurvey.Split]>
 
   var state: StateExcerpt { excerpt.state }
 

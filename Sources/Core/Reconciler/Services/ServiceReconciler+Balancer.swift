@@ -4,7 +4,8 @@ import Timing
 // MARK: Load balancer
 
 extension ServiceReconciler {
-  mutating func balance(_ excerpt: SharedExcerpt, with needed: [RetainedOrphan], _ desired: inout [Action]) {
+  mutating func balance(_ pass: Pass, with needed: [RetainedOrphan], _ desired: inout [Action]) {
+    let excerpt = pass.excerpt
     guard excerpt.state.nodes.runsBalancer(node), !attempts.isBusy(.balancer) else {
       return
     }
@@ -17,7 +18,7 @@ extension ServiceReconciler {
     let planner = BalancingPlanner(
       node: node, excerpt: excerpt,
       containers: balancedContainers.stableValue(for: candidates, \.chosen),
-      orphans: needed + listedOrphans)
+      orphans: needed + listedOrphans, portSplits: pass.facts.portSplits)
     var next = balancings.stableValue(for: planner, \.balancing)
     if known == nil, excerpt.state.nodes.runsContainers(node) {
       // The servers stay while the engine does not answer, but failovers and renewals still take effect.

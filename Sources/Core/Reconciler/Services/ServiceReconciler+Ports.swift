@@ -55,7 +55,7 @@ extension ServiceReconciler {
   /// may still be starting: the entrypoints of some databases first run a server on 127.0.0.1.
   private static let wrongAddressPatience = Duration.seconds(10)
   /// Linux gives these to programs that ask for any port, as JMX and Erlang do while they start.
-  private static let ephemeralPorts = 32_768...60_999
+  static let ephemeralPorts = 32_768...60_999
 
   /// Brings the `PortWatch` of each task up to date.
   mutating func watchPorts(of tasks: [OwnTask], _ pass: Pass, _ state: State) {

@@ -10,7 +10,8 @@ extension ServiceReconciler {
     let reporter = TaskReporter(
       tasks: ownTasks(state), containers: containers ?? lastContainers ?? [], records: records,
       runsBalancer: state.nodes.runsBalancer(node),
-      attached: state.network?.attachments.keys ?? [], serving: balancer?.serving)
+      attached: state.network?.attachments.keys ?? [], serving: balancer?.serving,
+      awaitedPorts: internalPorts.awaited)
     let reports = ownReports.stableValue(for: reporter, \.reports)
     let orphans = orphanReports(state)
     return orphans.isEmpty ? reports : (reports + orphans).sorted { $0.task < $1.task }
@@ -27,6 +28,8 @@ extension ServiceReconciler {
       var report = TaskReport(task: container.task, name: container.name, phase: phase)
       report.identity = container.identity
       report.isHung = container.isHung
+      report.listensOnPort = container.listensOnPort
+      report.listeningPorts = container.listeningPorts
       reports.append(report)
     }
     // A successor or an operation also waits for a container that the engine is still to start.

@@ -23,6 +23,7 @@ struct ServiceReconciler: Sendable {
   var hasSeenBalancer = false
   /// For each unfinished rollout.
   var replacedPorts = SortedMap<ServiceName, ReplacedPorts>()
+  var internalPorts = InternalPorts()
   /// By the image's key.
   var images = SortedMap<String, TrackedImage>()
   /// By the image's key.
@@ -124,7 +125,7 @@ extension ServiceReconciler: ResourceReconciler {
     killContainersWithoutMount(pass, &desired)
     if !awaitsBalancer(state, at: now) {
       let needed = orphansNeeded(pass, state)
-      balance(pass.excerpt, with: needed, &desired)
+      balance(pass, with: needed, &desired)
       if state.nodes.has(node) {
         launch(tasks, pass, state, &desired)
         stopOrphans(besides: needed, pass, state, &desired)

@@ -11,6 +11,8 @@ struct TaskReporter: Equatable, Sendable {
   let attached: [TaskID]
   /// The load balancer's servers that are up; nil while it cannot be seen.
   let serving: [TaskServer]?
+  /// See `InternalPorts.awaited`.
+  let awaitedPorts: SortedMap<TaskID, [Int]>
 
   /// By task.
   var reports: [TaskReport] {
@@ -41,6 +43,11 @@ struct TaskReporter: Equatable, Sendable {
     of container: ContainerObservation, _ own: OwnTask, _ ports: PortWatch, to report: inout TaskReport
   ) {
     report.listensOnPort = container.listensOnPort
+    report.listeningPorts = container.listeningPorts
+    if report.phase == .healthy, let missing = awaitedPorts[own.id] {
+      report.awaitsPorts = true
+      report.missingPorts = missing
+    }
     if !report.closedPorts.isEmpty || report.phase == .unhealthy || !ports.unreachable.isEmpty {
       report.strayListeners =
         ports.unreachable.isEmpty
@@ -78,7 +85,8 @@ struct TaskReporter: Equatable, Sendable {
       case .starting: return .starting
       case .unhealthy: return .unhealthy
       case .healthy, .unchecked:
-        return isServing(own, record.ports) && record.ports.unreachable.isEmpty ? .serving : .healthy
+        let lacksPort = !record.ports.unreachable.isEmpty || awaitedPorts.has(own.id)
+        return isServing(own, record.ports) && !lacksPort ? .serving : .healthy
       }
     }
   }

@@ -32,6 +32,7 @@ extension Rendering {
       switchMode
       "use_backend %[var(sess.database)] if database !{ \(Self.isHolding) }"
       useHalfCloseRelay(if: "is_http")
+      relayPartialPorts
       useRelay
     }
   }
@@ -69,6 +70,7 @@ extension Rendering {
       peerKeepalives("cli")
       receiveRoute
       switchMode
+      relayPartialPorts
       useRelay
     }
   }

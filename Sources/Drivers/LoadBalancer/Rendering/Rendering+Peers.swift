@@ -9,6 +9,7 @@ import Cluster
 
 extension Rendering {
   static let forwardBackendPrefix = "tercet:forward:"
+  static let localServers = "var(sess.route),concat(:local:tcp),nbsrv"
 
   /// Running requests for each task, from which on a node is busy.
   private static let busyRequests = 4
@@ -40,7 +41,8 @@ extension Rendering {
     let rule = mode.requestRule
     let peers = balancing.routing?.peers ?? []
     "\(rule) \(Self.readClock)"
-    "\(rule) set-var(txn.tasks) var(sess.route),concat(:local:tcp),nbsrv"
+    "\(rule) set-var(txn.tasks) \(Self.localServers)"
+    countOnlyListeners(mode)
     "\(rule) unset-var(txn.peer)"
     "\(rule) unset-var(txn.best)"
     "\(rule) set-var(txn.best) int(\(Int.max)) if !local"
@@ -48,6 +50,7 @@ extension Rendering {
     for peer in peers where peer.isInSameZone { consider(peer, mode) }
     "\(rule) unset-var(txn.best) if peer"
     for peer in peers where !peer.isInSameZone { consider(peer, mode) }
+    fallBackWithoutListener(mode)
     if mode == .http { countRequest }
   }
 
@@ -72,6 +75,7 @@ extension Rendering {
     let set = "\(mode.requestRule) set-var"
     let isOutdated = isSilent(
       peer, forMilliseconds: Self.silentMilliseconds...Int.max, clock: Self.routerClock)
+    let hasTasks = "{ srv_is_up(\(Self.checkedServer(peer))) } { var(txn.their_tasks) -m int gt 0 }"
     readOffer(of: peer, mode, if: "seeks")
     "\(set)(txn.their_tasks) var(txn.offer),field(1,/),add(0) if seeks"
     "\(set)(txn.rank) var(txn.offer),field(2,/),add(0) if seeks"
@@ -79,8 +83,9 @@ extension Rendering {
     "\(set)(txn.rank) \(running(":to:\(peer.name)")),add(txn.rank),mul(100),div(txn.their_tasks),"
       + "mul(\(Self.rankUnit)) if seeks"
     "\(set)(txn.rank) rand(\(Self.rankUnit)),add(txn.rank) if seeks"
-    "\(set)(txn.peer) str(\(peer.name)) if seeks { srv_is_up(\(Self.checkedServer(peer))) } "
-      + "{ var(txn.their_tasks) -m int gt 0 } { var(txn.rank),sub(txn.best) lt 0 }"
+    "\(set)(txn.spare) str(\(peer.name)) if seeks \(hasTasks)"
+    "\(set)(txn.peer) str(\(peer.name)) if seeks \(hasTasks) "
+      + "{ var(txn.rank),sub(txn.best) lt 0 } !\(isClosed(peer))"
     "\(set)(txn.best) var(txn.rank) if seeks { var(txn.peer) -m str \(peer.name) }"
   }
 

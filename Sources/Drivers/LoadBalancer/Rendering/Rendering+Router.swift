@@ -98,6 +98,7 @@ extension Rendering {
       "acl exhausted var(txn.hops) -m int ge \(Self.hopLimit)"
       "acl database var(sess.route) -m beg \(DatabaseProxy.backendPrefix)"
       "tcp-request content accept if database"
+      findListeners
       choosePeer(.tcp)
       waitForChecks
       switchMode

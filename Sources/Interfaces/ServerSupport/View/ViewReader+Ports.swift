@@ -16,11 +16,16 @@ extension ViewReader {
     }
   }
 
-  /// Nil unless the task has a closed port, or listens elsewhere.
+  /// Nil unless the task has a closed port, listens elsewhere, or waits for a port.
   func closedPortMessage(of task: DesiredTask) -> String? {
-    guard let report = report(of: task.id), !report.closedPorts.isEmpty || !report.strayListeners.isEmpty
-    else { return nil }
-    return portDiagnosis(of: [task])?.text()
+    guard let report = report(of: task.id) else { return nil }
+    guard report.closedPorts.isEmpty, report.strayListeners.isEmpty else {
+      return portDiagnosis(of: [task])?.text()
+    }
+    guard report.awaitsPorts else { return nil }
+    let numbers = report.missingPorts.map(String.init).joined(separator: " and ")
+    let ports = numbers.isEmpty ? "" : " on port \(numbers)"
+    return "it does not listen\(ports) yet, as other tasks do"
   }
 
   /// - Parameter tasks: of one service.

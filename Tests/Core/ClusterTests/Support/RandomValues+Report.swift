@@ -69,6 +69,9 @@ extension RandomValues {
     report.isLastResort = bool()
     report.isHung = bool()
     report.listensOnPort = bool()
+    report.listeningPorts = list { $0.below(65_536) }
+    report.awaitsPorts = bool()
+    report.missingPorts = list { $0.below(65_536) }
     report.identity = optional {
       TaskIdentity(service: $0.serviceName(), slot: $0.int(), revision: $0.uint())
     }

@@ -90,8 +90,8 @@ struct RenderingTests {
     configuration.file = directory.appending(path: "haproxy.cfg").path
     let certificate = try await Balancing.Certificate.make("fallback", for: ["fallback"])
     try Data(certificate.chain).write(to: URL(filePath: configuration.fallbackCertificateFile))
-    let text = example.text.replacing(
-      example.configuration.fallbackCertificateFile, with: configuration.fallbackCertificateFile)
+    try await ListenerMap(try #require(example.balancing.routing)).store(at: configuration.listenerMapFile)
+    let text = example.text.replacing(example.configuration.file, with: configuration.file)
     await #expect(throws: Never.self) {
       try await ConfigurationFile(path: configuration.file).write(text, checkedBy: configuration.program)
     }

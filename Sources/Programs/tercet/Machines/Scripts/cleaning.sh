@@ -55,7 +55,7 @@ restore_haproxy() {
   if [ -n "$haproxy" ] && grep -qs '^# Written by tercetd' "$haproxy"; then
     # It has the sites' keys in its memory.
     systemctl stop haproxy
-    rm -f "$haproxy.fallback.pem"
+    rm -f "$haproxy.fallback.pem" "$haproxy.ports"
     if [ -e "$haproxy.before-tercet" ]; then mv "$haproxy.before-tercet" "$haproxy"; else echo global >"$haproxy"; fi
     systemctl start haproxy 2>/dev/null || true
   fi
