@@ -39,7 +39,7 @@ struct ScenarioGenerator {
     some([
       .rebalanceAfter(duration()), .transferAfter(duration()), .snapshotEntries(1 + below(500)),
       .entriesKept(below(500)), .relaxAfter(chance(2) ? nil : duration()), .replicas(below(9)), .ploneCheck,
-      .scheduler(pick(SchedulerKind.allCases)), .tightMemory, .deployers, .purger,
+      .scheduler(pick(SchedulerKind.allCases)), .tightMemory, .deployers, .purger, .latePorts,
       .anonymousVolumes(pick(AnonymousVolumeKind.allCases)), .sharing(pick(SharingStart.allCases)),
       .tolerance(.milliseconds(600 + below(9_401))),
     ])

@@ -21,7 +21,7 @@ public enum Excuse: String, CaseIterable, Sendable {
   // The ingress
   case addressInUse, dampedIngress, rateLimit, routedByProvider, routedNodeFailed
   // Intended waits
-  case retainedOrphan, avoidedNode, delayedTransfer, strandedUpdate, fillRetry, replacementPause
+  case retainedOrphan, avoidedNode, delayedTransfer, strandedUpdate, fillRetry, replacementPause, portWait
   // The models
   case lateStart, shortCertificate
 
@@ -321,6 +321,11 @@ public enum Excuse: String, CaseIterable, Sendable {
         reason:
           "A cache that cannot be flushed is replaced at a bounded rate, and the status shows it meanwhile.",
         end: "After 160 s.", manual: "purging.md#flushes-and-replaced-tasks")
+    case .portWait:
+      Terms(
+        scope: [.convergence],
+        reason: "A new task waits for the ports of the others, even if its version has given one up.",
+        end: "After 2 minutes for each such version.", manual: "networking.md#ports-that-open-late")
     case .avoidedNode:
       Terms(
         scope: [.convergence],

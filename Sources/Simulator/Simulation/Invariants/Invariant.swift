@@ -158,6 +158,12 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   /// Of the services that one deploy gives the same new image, none succeeds before the last has finished, and none goes
   /// on after one has failed. A stack's rollback covers all of them.
   case groupsEndAsOne = "groups-end-as-one"
+  /// A job that has got a change together with a service returns when that is rolled back, and no run starts for that.
+  case jobsReturnWithService = "jobs-return-with-service"
+  /// Without faults, a service address sends no task a port on which only other tasks listen.
+  case listenersGetTraffic = "listeners-get-traffic"
+  /// Without faults, no update stops the last task that listens on a port while its successor has yet to open that.
+  case lastListenerStays = "last-listener-stays"
   /// An order reaches the issuer once, not before the time that the issuer gave, and with the one account of its
   /// contact. No hour has more than five that fail in a row, plus one for every 12 minutes once the domains lead here.
   case certificateOrderedOnce = "certificate-ordered-once"

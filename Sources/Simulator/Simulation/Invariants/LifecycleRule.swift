@@ -32,7 +32,13 @@ extension ClusterSimulation {
     noteUnreachedNodes()
     // To the machine whose clock has jumped, all others have been silent.
     if case .clockJump = incident { for index in machines.indices { lifecycle.unreachedAt[index] = now } }
-    if incident.isFault { lifecycle.troubledAt = now }
+    if incident.isFault { noteFault() }
+  }
+
+  private mutating func noteFault() {
+    let time = now
+    lifecycle.troubledAt = time
+    latePorts?.faultAt = time
   }
 
   mutating func noteForLifecycle(_ intent: Intent) {
@@ -43,7 +49,7 @@ extension ClusterSimulation {
   }
 
   mutating func sampleLifecycle() {
-    if harm.fault != nil { lifecycle.troubledAt = now }
+    if harm.fault != nil { noteFault() }
     noteUnreachedNodes()
     guard machines.indices.contains(where: { !machines[$0].containers.hung.isEmpty }) else { return }
     guard canSchedule, taken.count == machines.count,

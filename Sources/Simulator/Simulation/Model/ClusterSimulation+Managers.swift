@@ -114,6 +114,7 @@ extension ClusterSimulation {
       checkAddresses(in: state)
       checkPasswords(in: state)
       checkGroups(in: state)
+      checkReturnOfJob(in: state)
       if probesOutside { checkMoves(in: state) }
       if hasIngress { noteIngress(in: state) }
       noteOperations(in: state)

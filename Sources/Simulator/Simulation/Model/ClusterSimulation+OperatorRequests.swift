@@ -11,6 +11,7 @@ extension ClusterSimulation {
     if case .volume(.delete, _, _) = operation { excuse([.services], .destructiveFault) }
     let candidates = machines(target ?? .all).filter { machines[$0].process != nil }
     guard let index = candidates.first else { return [] }
+    followWithSearch(operation, via: index)
     switch operation {
     case .deploy(let image, let order, let pauses):
       var replicas = 3

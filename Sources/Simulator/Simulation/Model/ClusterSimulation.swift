@@ -90,6 +90,7 @@ public struct ClusterSimulation: Sendable {
   /// Nil unless the replicated service has commands around its updates.
   var updateCommands: UpdateCommandModel?
   var groups = GroupModel()
+  var latePorts: LatePortModel?
   private var queue = EventQueue<Event>()
   /// The number of events scheduled so far.
   var sequence: UInt64 { queue.added }
@@ -325,6 +326,7 @@ public struct ClusterSimulation: Sendable {
     case .observe(let index):
       step(index, .wallClock(milliseconds: wallMilliseconds(of: index)))
       runHealthChecks(on: index)
+      advanceLatePorts(on: index)
       observe(index)
       if sharing.isActive { writeFiles(on: index) }
       observeNetwork(on: index)

@@ -104,6 +104,8 @@ extension Scenario.Measure.Counter {
     case .mounts: 74
     case .generations: 75
     case .droppedStores: 76
+    case .avoidedPorts: 77
+    case .returnedJobs: 78
     }
   }
 }

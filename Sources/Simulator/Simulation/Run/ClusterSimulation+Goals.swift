@@ -27,8 +27,8 @@ extension ClusterSimulation {
   private static let longestReplacementPause = Duration.seconds(160)
 
   /// Whether an intended wait holds the cluster up, and has not exceeded its length: a provider's rate limit, the
-  /// retention of an orphan, the avoidance of a node, the delay after a failed fill, or the pause between replacements
-  /// of a cache.
+  /// retention of an orphan, the avoidance of a node, the delay after a failed fill, the pause between replacements
+  /// of a cache, or a new version's wait for a port that it has given up.
   mutating func waitsByDesign(for goals: [Scenario.Goal], since start: Instant) -> Bool {
     let isRetained =
       now - start < .seconds(300) && hasActiveNetwork && hasIrreplaceableOrphan
@@ -46,7 +46,7 @@ extension ClusterSimulation {
       by: [
         .rateLimit: now - start < rateLimitWait && isRateLimited, .retainedOrphan: isRetained,
         .avoidedNode: isAvoided, .fillRetry: now - start < .seconds(300) && awaitsFillRetry,
-        .replacementPause: isPaced,
+        .replacementPause: isPaced, .portWait: now - start < .seconds(300) && awaitsAbandonedPort,
       ])
   }
 

@@ -52,6 +52,7 @@ extension ExampleStack {
       service.update.isStopFirstWritten = kind == .stopFirst
       services.append(service)
     }
+    if settings.contains(.latePorts) { services.append(searchService(for: "shop:1")) }
     for place in services.indices where settings.contains(.anonymousVolumes(.disposable)) {
       services[place].labels = [Setting(Service.disposableVolumesLabel, "true")]
     }
@@ -65,7 +66,9 @@ extension ClusterSimulation {
     if Team(rawValue: launch.task.service.stack) != nil, launch.template.ports.isEmpty {
       return [RouteRequest.port]
     }
-    guard launch.task.service.stack == ExampleStack.backgroundStackName else { return [] }
+    guard launch.task.service.stack == ExampleStack.backgroundStackName,
+      launch.task.service != ExampleStack.search
+    else { return [] }
     return launch.task.service == ExampleStack.scheduler && lifecycle.scheduler == .noPort ? [] : [9000]
   }
 }

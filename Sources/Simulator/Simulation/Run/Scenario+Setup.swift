@@ -54,7 +54,7 @@ extension Manager.Configuration {
       case .certificate, .routes, .ploneCheck, .tightMemory, .scheduler, .deployers, .anonymousVolumes: break
       case .program(let program): featureLevel = program.featureLevel
       case .tolerance(let time): initialTolerance = Tolerance(time)
-      case .events, .commands, .dependent, .awaited, .purger: break
+      case .events, .commands, .dependent, .awaited, .purger, .latePorts: break
       case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,
         .provider, .addressInUse, .stacks, .mortalGuards, .rehearsal, .sharing:
         break

@@ -31,7 +31,7 @@ extension ScenarioRun {
       simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
     let needsNetwork = simulation.hasRoutes || simulation.sharing.isActive || simulation.hasPurger
-    if scenario.settings.contains(.network) || needsNetwork {
+    if scenario.settings.contains(.network) || scenario.settings.contains(.latePorts) || needsNetwork {
       enableNetwork(within: limit)
     }
     if scenario.settings.contains(.rehearsal) { beginRehearsal(within: limit) }

@@ -33,6 +33,9 @@ public struct ScenarioRun: Sendable {
     for index in simulation.machines.indices where scenario.settings.contains(.tightMemory) {
       simulation.machines[index].containers.memoryLimitBytes = ExampleStack.memoryLimitBytes
     }
+    if scenario.settings.contains(.latePorts) {
+      simulation.latePorts = ExampleStack.backgroundStack(for: scenario.settings).map { .init(stack: $0) }
+    }
     for case .scheduler(let kind) in scenario.settings { simulation.lifecycle.scheduler = kind }
     for case .anonymousVolumes(let kind) in scenario.settings {
       simulation.anonymous = AnonymousVolumeModel()

@@ -146,6 +146,8 @@ extension Scenario {
     case ploneCheck
     /// Each node has a memory limit, and a service that fits there only once.
     case tightMemory
+    /// An internal service without a health check opens its ports some seconds after its start. It implies `network`.
+    case latePorts
     /// A single replica that must never run twice.
     case scheduler(SchedulerKind)
     /// The images of the example, the cron job and the background stack declare a `VOLUME`.
@@ -355,6 +357,10 @@ extension Scenario {
       case updateCommands = "update-commands"
       /// Updates that had finished, and waited for another one to the same image.
       case watchedUpdates = "watched-updates"
+      /// Samples at which a task in a load balancer did not listen on a port, and another task did.
+      case avoidedPorts = "avoided-ports"
+      /// Rollbacks that the job on events had to follow.
+      case returnedJobs = "returned-jobs"
       /// Containers that got the anonymous volume of an earlier task.
       case inheritedVolumes = "inherited-volumes"
       /// Anonymous volumes that were deleted.

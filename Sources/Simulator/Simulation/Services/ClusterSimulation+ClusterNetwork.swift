@@ -88,9 +88,11 @@ extension ClusterSimulation {
 
 extension Machine {
   fileprivate func planShortfall(_ state: State, down: [TaskID]) -> String? {
-    let desired = state.networkPlan(for: name) { task, _ in
+    var desired = state.networkPlan(for: name) { task, _ in
       state.tasks[task]?.isDone == false && !down.contains(task)
     }
+    // These follow from the programs' sockets, which the state does not have.
+    desired?.partialPorts = network.plan?.partialPorts ?? []
     return desired != nil && network.plan == desired && !network.hasDrifted
       ? nil : "its network is out of date"
   }

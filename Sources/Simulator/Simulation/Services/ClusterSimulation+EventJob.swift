@@ -16,6 +16,9 @@ struct EventJobModel: Sendable {
   /// Looked up only.
   fileprivate var started: [TaskID: (at: Instant, holder: String?)] = [:]
 
+  /// The last revision of `web` that was seen to be rejected.
+  fileprivate var rejected: UInt64 = 0
+
   /// Returns whether the task was one of the job's.
   mutating func succeed(_ task: TaskID) -> Bool {
     guard let start = started[task] else { return false }
@@ -43,6 +46,26 @@ struct EventJobModel: Sendable {
 }
 
 extension ClusterSimulation {
+  private static let releaseVariable = "SHOP_RELEASE"
+
+  /// `Invariant.jobsReturnWithService`.
+  mutating func checkReturnOfJob(in state: State) {
+    guard let model = eventJob, let job = state.services[ExampleStack.repair],
+      let web = state.services[ExampleStack.web], let rollout = web.rollout
+    else { return }
+    if let run = state.jobs[ExampleStack.repair]?.runs.last, run.trigger == .deploy {
+      violate(.jobsReturnWithService, "a change of the job on events has started run \(run.number)")
+    }
+    guard case .rollingBack(.failure) = rollout.phase, rollout.from > model.rejected else { return }
+    eventJob?.rejected = rollout.from
+    guard state.featureLevel > .minimum else { return }
+    if state.returnedJobs(with: ExampleStack.web) == [ExampleStack.repair] { counters[.returnedJobs] += 1 }
+    let release = job.specification.template.environment[Self.releaseVariable]
+    if job.revision == rollout.from, release != web.specification.template.environment[Self.releaseVariable] {
+      violate(.jobsReturnWithService, "the job on events keeps \(release ?? ""), which web has rejected")
+    }
+  }
+
   /// No run is owed while the store's outage waits for an operator.
   var eventShortfall: String? {
     guard let eventJob, let state = newestState, !isStoreRefused(in: state) else { return nil }
@@ -68,6 +91,12 @@ extension ClusterSimulation {
       restart: RestartPolicy(condition: .none, delay: .seconds(1)))
     service.job = job
     var stack = stack
+    // The job shares each new release with `web`.
+    for place in stack.services.indices where stack.services[place].name == ExampleStack.web.service {
+      let release = Setting(Self.releaseVariable, stack.services[place].template.image)
+      stack.services[place].template.environment.append(release)
+      service.template.environment = [release]
+    }
     stack.services = (stack.services + [service]).sorted { $0.name < $1.name }
     return stack
   }

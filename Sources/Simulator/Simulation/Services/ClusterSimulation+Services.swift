@@ -184,6 +184,7 @@ extension ClusterSimulation {
   private mutating func remove(_ task: TaskID, named name: String, on index: Int) {
     noteStop(of: task, on: index)
     checkLifecycle(beforeRemoving: task, on: index)
+    checkLastListener(beforeRemoving: task)
     let backlog = machines[index].containers.backlog(of: task, at: now)
     releaseAnonymousVolume(of: task, on: index)
     machines[index].containers.remove(task)

@@ -99,6 +99,11 @@ public struct ContainerModel: Sendable {
     return !places.isEmpty
   }
 
+  mutating func open(_ port: Int, of task: TaskID) {
+    guard let place = running.firstIndex(where: { $0.task == task }) else { return }
+    running[place].listeners?.append(ListeningSocket(address: .wildcard, port: port))
+  }
+
   /// Returns the results of the first checks that were delayed.
   mutating func endSlowStarts() -> [(TaskID, ContainerObservation.Health)] {
     startTime = .zero

@@ -106,6 +106,7 @@ struct SiteDrawing: Sendable {
     // Only a site with routes can protect one.
     case .deployers: (has(.routes) ? 2 : 6, [.deployers])
     case .tightMemory: (8, [.tightMemory])
+    case .latePorts: has(.network) ? (2, [.latePorts]) : nil
     case .scheduler: (5, SchedulerKind.allCases.map { .scheduler($0) })
     case .anonymousVolumes: (4, [.kept, .kept, .kept, .disposable].map { .anonymousVolumes($0) })
     case .purger: has(.network) ? (3, [.purger]) : nil

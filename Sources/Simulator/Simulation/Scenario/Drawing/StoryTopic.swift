@@ -44,7 +44,7 @@ enum StoryTopic: CaseIterable, Sendable {
     case .probe, .stacks: [.replication, .ingress].contains(self)
     case .network: [.services, .routes, .ingress, .roles].contains(self)
     case .replicas, .agents, .jobs, .cron, .commands, .dependent, .awaited, .rebalanceAfter, .ploneCheck,
-      .tightMemory,
+      .tightMemory, .latePorts,
       .scheduler, .anonymousVolumes:
       self == .services
     case .routes: self == .routes || self == .roles

@@ -97,6 +97,7 @@ extension ScenarioLine {
       case .purger: try flag(.purger, "without-flush")
       case .deployers: try flag(.deployers, "plain")
       case .tightMemory: try flag(.tightMemory, "tight")
+      case .latePorts: try flag(.latePorts, "late")
       case .scheduler: .scheduler(try choice("a kind of scheduler"))
       case .anonymousVolumes: .anonymousVolumes(try choice("a kind of anonymous volumes"))
       case .sharing: .sharing(try choice("when the volume is shared"))
@@ -236,6 +237,7 @@ extension Scenario.ScenarioSetting {
     case anonymousVolumes = "anonymous-volumes"
     case sharing
     case purger
+    case latePorts = "ports"
   }
 
   var key: Key {
@@ -273,6 +275,7 @@ extension Scenario.ScenarioSetting {
     case .ploneCheck: .ploneCheck
     case .purger: .purger
     case .tightMemory: .tightMemory
+    case .latePorts: .latePorts
     case .scheduler: .scheduler
     case .anonymousVolumes: .anonymousVolumes
     case .sharing: .sharing
@@ -311,6 +314,7 @@ extension Scenario.ScenarioSetting {
       case .ploneCheck: "plone"
       case .purger: "without-flush"
       case .tightMemory: "tight"
+      case .latePorts: "late"
       case .deployers: "plain"
       case .scheduler(let kind): kind.rawValue
       case .anonymousVolumes(let kind): kind.rawValue
