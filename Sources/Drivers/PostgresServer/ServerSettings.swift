@@ -16,6 +16,8 @@ package struct ServerSettings: Hashable, Sendable {
   var parameters: [Setting]
   /// The minimum values for a standby: `ControlData.limits`.
   var primaryLimits: [String: Int] = [:]
+  /// Whether the defaults include those of `LockLogging`.
+  package var logsLockWaits = false
 
   package init(
     role: Role, address: String, port: Int, directory: DatabaseDirectory, usesTLS: Bool, parameters: [Setting]
@@ -83,7 +85,7 @@ package struct ServerSettings: Hashable, Sendable {
       ("client_connection_check_interval", "1s"),
       // For `SyncWatch`.
       ("track_wal_io_timing", "on"),
-    ]
+    ] + (logsLockWaits ? LockLogging.defaults : [])
   }
 
   /// The settings that the manager depends on.

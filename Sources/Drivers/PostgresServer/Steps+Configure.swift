@@ -3,7 +3,10 @@ internal import Glibc
 
 extension Steps {
   /// The settings of this node's server for an action.
-  func settings(_ action: DatabaseAction, role: ServerSettings.Role) -> ServerSettings {
+  ///
+  /// - Parameter data: the server's data directory, if it is not yet in its place.
+  func settings(_ action: DatabaseAction, role: ServerSettings.Role, in data: String? = nil) -> ServerSettings
+  {
     var parameters = action.specification.parameters
     // The step has fallen back to the last accepted parameters.
     if rejected?.parameters == parameters { parameters = directory.parameters(.accepted) ?? [] }
@@ -14,9 +17,11 @@ extension Steps {
     {
       parameters.append(Setting("max_slot_wal_keep_size", "-1"))
     }
-    return ServerSettings(
+    var settings = ServerSettings(
       role: role, address: configuration.address, port: action.specification.port, directory: directory,
       usesTLS: configuration.tls != nil, parameters: withArchiving(parameters, action.specification))
+    settings.logsLockWaits = LockLogging.isEnabled(in: data ?? directory.data)
+    return settings
   }
 
   /// Writes all of a server's configuration into a data directory; true when anything has changed.
@@ -25,7 +30,7 @@ extension Steps {
     _ target: String, for action: DatabaseAction, role: ServerSettings.Role, owner: Owner?
   ) throws -> Bool {
     let isLive = target == directory.data
-    var settings = settings(action, role: role)
+    var settings = settings(action, role: role, in: target)
     if isLive, case .standby = role { settings.primaryLimits = primaryLimits }
     let written = try WrittenSettings(
       settings, accessRules(action), archives: action.specification.backup != nil)

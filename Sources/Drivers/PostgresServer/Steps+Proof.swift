@@ -42,7 +42,7 @@ extension Steps {
   private func startOnTrial(
     _ target: String, _ action: DatabaseAction, following upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws -> ServerProcess {
-    var settings = settings(action, role: .standby(upstream: nil))
+    var settings = settings(action, role: .standby(upstream: nil), in: target)
     settings.primaryLimits = try await tools.controlData(of: target).limits
     let source = ServerSettings.connectionText(settings.copyConnection(to: upstream))
     let text = try settings.text() + settings.line("primary_conninfo", source) + "\n"

@@ -222,6 +222,7 @@ extension Steps {
         "--pgdata", target, "--username", "postgres", "--encoding", "UTF8", "--locale", "C.UTF-8",
         "--data-checksums", "--auth-local", "peer", "--auth-host", "scram-sha-256", "--no-instructions",
       ], in: target)
+    try LockLogging.enable(in: target, owner: tools.owner)
     try configure(target, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
     // Only this process may connect before the database is complete.
     try await start(tools, data: target, overrides: "-c listen_addresses= -c archive_mode=off")

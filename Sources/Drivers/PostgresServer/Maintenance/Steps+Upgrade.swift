@@ -101,6 +101,7 @@ extension Steps {
     if let text = DurableFile.text(directory.data + "/postgresql.auto.conf") {
       try DurableFile.write(text, to: work.data + "/postgresql.auto.conf", mode: 0o600, owner: owner)
     }
+    if LockLogging.isEnabled(in: directory.data) { try LockLogging.enable(in: work.data, owner: owner) }
     try configure(work.data, for: action, role: .primary(synchronousStandby: nil), owner: owner)
   }
 
