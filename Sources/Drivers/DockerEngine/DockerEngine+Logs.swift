@@ -1,28 +1,45 @@
-internal import AsyncHTTPClient
 public import Cluster
-internal import NIOCore
 internal import Support
 internal import Timing
+
+/// An element of the output of several containers.
+public enum ContainerLogPart: Sendable {
+  case lines([LogLine])
+  /// The log of this task cannot be read, or not to its end. The other logs continue.
+  case missing(TaskID, any Error)
+}
 
 extension DockerEngine {
   /// How often a followed service is polled for new tasks.
   private static let newTaskPollInterval = Duration.seconds(1)
-  /// The number of lines buffered for a reader before backpressure reaches the engine.
+  /// The numbers of single lines and of batches that wait for a reader before backpressure reaches the engine.
   private static let waitingLines = 1024
+  private static let waitingBatches = 8
+  private static let batchBytes = 32 << 10
 
-  /// The lines of a task's, a service's or a stack's containers on this node. Lines of one container keep their order,
-  /// those of several interleave as they come.
+  /// The lines of a task's, a service's or a stack's containers on this node, in the order of their time. If the query
+  /// follows, the lines of several containers interleave as they come.
   ///
   /// - Returns: a sequence that throws `DockerError`, and that ends at once when there is no such container and the
   ///   query does not follow.
-  public func logs(_ query: LogQuery) -> AsyncThrowingStream<LogLine, any Error> { logs(query) { $0 } }
-
-  /// Like `logs(_:)`, but maps each line. Wrapping the stream in another one would lose its backpressure.
-  public func logs<Line: Sendable>(
-    _ query: LogQuery, as transform: @escaping @Sendable (LogLine) -> Line
-  ) -> AsyncThrowingStream<Line, any Error> {
+  public func logs(_ query: LogQuery) -> AsyncThrowingStream<LogLine, any Error> {
     .producing(buffering: Self.waitingLines) { yield in
-      try await self.collect(query) { line in try await yield(transform(line)) }
+      try await self.collect(query) { part in
+        switch part {
+        case .lines(let lines): for line in lines { try await yield(line) }
+        case .missing(_, let error): throw error
+        }
+      }
+    }
+  }
+
+  /// Like `logs(_:)`, but in batches, and an unreadable log does not end the others. It maps each part, because wrapping
+  /// the stream in a plain one would lose its backpressure.
+  public func logParts<Part: Sendable>(
+    _ query: LogQuery, as transform: @escaping @Sendable (ContainerLogPart) -> Part
+  ) -> AsyncThrowingStream<Part, any Error> {
+    .producing(buffering: query.follows ? Self.waitingLines : Self.waitingBatches) { yield in
+      try await self.collect(query) { part in try await yield(transform(part)) }
     }
   }
 
@@ -46,115 +63,151 @@ extension DockerEngine {
     func append(_ text: String) { texts.append(text) }
   }
 
-  private func collect(
-    _ query: LogQuery, _ deliver: @escaping @Sendable (LogLine) async throws -> Void
-  ) async throws {
-    let labels = query.scope.labels
-    try await withThrowingTaskGroup(of: Void.self) { group in
-      var known: Set<String> = []
-      var knownTasks: Set<TaskID> = []
-      while true {
-        // A container has no log while it is being created or removed.
-        for container in try await containers(labels: labels)
-        where !["created", "removing", "dead"].contains(container.state)
-          && known.insert(container.id).inserted
-        {
-          guard let task = Labels.taskID(container.labels[Labels.task]) else { continue }
-          knownTasks.insert(task)
-          group.addTask { [self] in
-            do {
-              guard let details = try await details(of: container.id) else {
-                return try await replay(task, query, deliver)
-              }
-              try await read(details, query.span) { line in
-                if let line = LogLine(line, container.labels) { try await deliver(line) }
-              }
-            } catch DockerError.refused(_, let status, _) where status == 404 || status == 409 {
-              // It was removed since the listing.
-              try await replay(task, query, deliver)
-            }
+  private typealias Deliver = @Sendable (ContainerLogPart) async throws -> Void
+
+  private func collect(_ query: LogQuery, _ deliver: @escaping Deliver) async throws {
+    if query.follows { try await follow(query, deliver) } else { try await merge(query, deliver) }
+  }
+
+  private func merge(_ query: LogQuery, _ deliver: @escaping Deliver) async throws {
+    var merge = TimeMerge<LogLine> { $0.nanoseconds }
+    for log in try await taskLogs(query) {
+      guard let earliest = await earliestTime(of: log, query.span) else { continue }
+      merge.add(from: earliest) { [self] in
+        .producing(buffering: Self.waitingBatches) { yield in
+          try await self.send(log, query.span) { part in
+            if case .lines(let lines) = part { try await yield(lines) } else { try await deliver(part) }
           }
         }
-        for record in await endedTasks(sinceMilliseconds: query.sinceNanoseconds.map { $0 / 1_000_000 })
-        where query.scope.contains(record) && !record.container.isEmpty
-          && knownTasks.insert(record.task).inserted
-        {
-          known.insert(record.container)
-          try await replay(record.task, query, deliver)
+      }
+    }
+    try await merge.run { try await deliver(.lines($0)) }
+  }
+
+  private func follow(_ query: LogQuery, _ deliver: @escaping Deliver) async throws {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      var containers: Set<String> = []
+      var tasks: Set<TaskID> = []
+      while true {
+        for log in try await taskLogs(query) {
+          let isNewTask = tasks.insert(log.task).inserted
+          guard containers.insert(log.container).inserted else { continue }
+          if !log.isArchived {
+            group.addTask { [self] in try await send(log, query.span, deliver) }
+          } else if isNewTask {
+            try await send(log, query.span, deliver)
+          }
         }
         if case .task = query.scope { break }
-        guard query.follows else { break }
         try await sleep(Self.newTaskPollInterval)
       }
       try await group.waitForAll()
     }
   }
 
-  /// Delivers the archived lines of a task whose container is gone.
-  private func replay(_ task: TaskID, _ query: LogQuery, _ deliver: (LogLine) async throws -> Void)
+  private func taskLogs(_ query: LogQuery) async throws -> [TaskLog] {
+    // A container has no log while it is being created or removed.
+    let present = try await containers(labels: query.scope.labels)
+      .filter { !["created", "removing", "dead"].contains($0.state) }.compactMap { TaskLog($0) }
+    let tasks = Set(present.map(\.task))
+    let ended = await endedTasks(sinceMilliseconds: query.sinceNanoseconds.map { $0 / 1_000_000 })
+      .filter { query.scope.contains($0) && !$0.container.isEmpty && !tasks.contains($0.task) }
+    return present + ended.map { TaskLog($0) }
+  }
+
+  /// A time that no line precedes; nil if the log has no line in the span. A node may have 2,000 archived logs, which
+  /// must not all be open at once.
+  private func earliestTime(of log: TaskLog, _ span: LogSpan) async -> Int64? {
+    guard log.isArchived else { return .min }
+    var first: Int64?
+    do {
+      try await archive?.read(log.task, span) { line in
+        first = line.nanoseconds
+        throw CancellationError()
+      }
+      return nil
+    } catch {
+      // A real failure recurs when the log is sent, which reports it.
+      return first ?? .min
+    }
+  }
+
+  /// Delivers one task's log: in batches, or line by line while it is followed.
+  private func send(_ log: TaskLog, _ span: LogSpan, _ deliver: Deliver) async throws {
+    var batch: [LogLine] = []
+    var bytes = 0
+    var failure: (any Error)?
+    do {
+      try await read(log, span) { line in
+        batch.append(
+          LogLine(
+            task: log.task, service: log.service, slot: log.slot, stream: line.stream,
+            nanoseconds: line.nanoseconds, text: line.text))
+        bytes += line.text.utf8.count + MemoryLayout<LogLine>.size
+        guard span.follows || bytes >= Self.batchBytes else { return }
+        try Task.checkCancellation()
+        try await deliver(.lines(batch))
+        batch = []
+        bytes = 0
+      }
+    } catch {
+      try Task.checkCancellation()
+      failure = error
+    }
+    if !batch.isEmpty { try await deliver(.lines(batch)) }
+    if let failure { try await deliver(.missing(log.task, failure)) }
+  }
+
+  private func read(_ log: TaskLog, _ span: LogSpan, _ deliver: (LogLines.Line) async throws -> Void)
     async throws
   {
-    guard let archive, let record = await archive.index.entries[task]?.record else { return }
-    try await archive.read(task, query.span) { line in
-      try await deliver(
-        LogLine(
-          task: task, service: record.name, slot: record.slot, stream: line.stream,
-          nanoseconds: line.nanoseconds, text: line.text))
-    }
-  }
-
-  func read(
-    _ container: ContainerDetails, _ span: LogSpan, _ deliver: (LogLines.Line) async throws -> Void
-  ) async throws {
-    let body = try await client.stream(request(container, span))
-    var lines = LogLines()
-    var frames = LogFrames()
-    var splitter = LineSplitter()
-    try await client.translated {
-      for try await chunk in body {
-        // With a terminal there is one output, unframed.
-        let messages =
-          container.config.hasTerminal
-          ? splitter.lines(in: chunk.readableBytesView).map {
-            LogFrames.Frame(stream: .output, bytes: $0 + [0x0a])
-          }
-          : try messages(in: chunk, &frames)
-        for message in messages {
-          if let line = lines.line(after: message.bytes, on: message.stream) { try await deliver(line) }
-        }
+    do {
+      if !log.isArchived, let details = try await details(of: log.container) {
+        return try await read(details, span, deliver)
       }
-      if let line = lines.line(after: splitter.finish(), on: .output) { try await deliver(line) }
-      for line in lines.finish() { try await deliver(line) }
+    } catch DockerError.refused(_, let status, _) where status == 404 || status == 409 {
+      // It was removed since the listing.
     }
-  }
-
-  private func messages(in chunk: ByteBuffer, _ frames: inout LogFrames) throws -> [LogFrames.Frame] {
-    do { return try frames.frames(in: chunk.readableBytesView) } catch {
-      throw DockerError.unexpectedAnswer(
-        what: "read a container's log", reason: "a frame has an unknown header")
-    }
-  }
-
-  private func request(_ container: ContainerDetails, _ span: LogSpan) -> EngineRequest {
-    EngineRequest(
-      .get, "/containers/\(container.id)/logs",
-      query: [
-        "stdout": "true", "stderr": "true", "timestamps": "true", "follow": span.follows ? "true" : "false",
-        "tail": span.tail.map { String($0) } ?? "all",
-        "since": span.sinceNanoseconds.map(Timestamp.seconds) ?? "0",
-      ], what: "read the log of \(container.name.drop { $0 == "/" })")
+    try await archive?.read(log.task, span, deliver)
   }
 }
 
-/// The range of a container's log to read.
-struct LogSpan {
-  var tail: Int?
-  var sinceNanoseconds: Int64?
-  var follows = false
+/// The place of one task's output.
+private struct TaskLog: Sendable {
+  let task: TaskID
+  let service: ServiceName
+  let slot: Int
+  let container: String
+  /// The container is gone.
+  let isArchived: Bool
+
+  /// Nil when the container lacks Tercet's labels.
+  init?(_ summary: ContainerSummary) {
+    let labels = summary.labels
+    guard let task = Labels.taskID(labels[Labels.task]), let stack = labels[Labels.stack],
+      let service = labels[Labels.service], let slot = labels[Labels.slot].flatMap({ Int($0) })
+    else { return nil }
+    self.task = task
+    self.service = ServiceName(stack: stack, service: service)
+    self.slot = slot
+    container = summary.id
+    isArchived = false
+  }
+
+  init(_ record: TaskRecord) {
+    task = record.task
+    service = record.name
+    slot = record.slot
+    container = record.container
+    isArchived = true
+  }
 }
 
 extension LogQuery {
-  fileprivate var span: LogSpan { LogSpan(tail: tail, sinceNanoseconds: sinceNanoseconds, follows: follows) }
+  fileprivate var span: LogSpan {
+    LogSpan(
+      tail: tail, sinceNanoseconds: sinceNanoseconds, untilNanoseconds: untilNanoseconds, follows: follows)
+  }
 }
 
 extension LogQuery.Scope {
@@ -172,17 +225,5 @@ extension LogQuery.Scope {
     case .service(let name): [Labels.stack: name.stack, Labels.service: name.service]
     case .stack(let stack): [Labels.stack: stack]
     }
-  }
-}
-
-extension LogLine {
-  /// Nil when the container lacks Tercet's labels.
-  fileprivate init?(_ line: LogLines.Line, _ labels: [String: String]) {
-    guard let task = Labels.taskID(labels[Labels.task]), let stack = labels[Labels.stack],
-      let service = labels[Labels.service], let slot = labels[Labels.slot].flatMap({ Int($0) })
-    else { return nil }
-    self.init(
-      task: task, service: ServiceName(stack: stack, service: service), slot: slot, stream: line.stream,
-      nanoseconds: line.nanoseconds, text: line.text)
   }
 }

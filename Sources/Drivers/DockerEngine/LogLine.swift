@@ -43,13 +43,19 @@ public struct LogQuery: Hashable, Sendable {
   public var tail: Int?
   /// Only lines from this time on: nanoseconds since 1970.
   public var sinceNanoseconds: Int64?
+  /// Only lines up to and including this time.
+  public var untilNanoseconds: Int64?
   /// Streams new lines: for one task until it ends, otherwise until the reader stops, new tasks included.
   public var follows: Bool
 
-  public init(scope: Scope, tail: Int? = nil, sinceNanoseconds: Int64? = nil, follows: Bool = false) {
+  public init(
+    scope: Scope, tail: Int? = nil, sinceNanoseconds: Int64? = nil, untilNanoseconds: Int64? = nil,
+    follows: Bool = false
+  ) {
     self.scope = scope
     self.tail = tail
     self.sinceNanoseconds = sinceNanoseconds
+    self.untilNanoseconds = untilNanoseconds
     self.follows = follows
   }
 }

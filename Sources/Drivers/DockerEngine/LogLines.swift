@@ -14,7 +14,7 @@ package struct LogLines {
   }
 
   /// Longer lines are split, which bounds the memory for output without newlines.
-  private static let maximumLineBytes = 256 << 10
+  static let maximumLineBytes = 256 << 10
 
   private struct Open {
     var nanoseconds: Int64
@@ -22,20 +22,27 @@ package struct LogLines {
   }
 
   private var open: [LogLine.Stream: Open] = [:]
+  /// The time of the last message that had one.
+  private var nanoseconds: Int64 = 0
 
   package init() {}
 
   /// The line that ends with this message, if one does.
-  package mutating func line(after message: some Collection<UInt8>, on stream: LogLine.Stream) -> Line? {
+  package mutating func line(after message: [UInt8], on stream: LogLine.Stream) -> Line? {
     guard !message.isEmpty else { return nil }
-    let (nanoseconds, text) = Self.timed(message)
-    var line = open[stream] ?? Open(nanoseconds: nanoseconds, bytes: [])
+    var text = message[...]
+    if let space = message.prefix(40).firstIndex(of: UInt8(ascii: " ")),
+      let time = Timestamp.nanoseconds(bytes: Array(message[..<space]))
+    {
+      nanoseconds = time
+      text = message[(space + 1)...]
+    }
+    var line = open.removeValue(forKey: stream) ?? Open(nanoseconds: nanoseconds, bytes: [])
     line.bytes += text
     guard line.bytes.last == UInt8(ascii: "\n") || line.bytes.count > Self.maximumLineBytes else {
       open[stream] = line
       return nil
     }
-    open[stream] = nil
     return Self.finished(line, stream)
   }
 
@@ -50,14 +57,5 @@ package struct LogLines {
     if bytes.last == UInt8(ascii: "\n") { bytes = bytes.dropLast() }
     if bytes.last == UInt8(ascii: "\r") { bytes = bytes.dropLast() }
     return Line(stream: stream, nanoseconds: line.nanoseconds, text: String(decoding: bytes, as: UTF8.self))
-  }
-
-  private static func timed(_ message: some Collection<UInt8>) -> (Int64, [UInt8]) {
-    let bytes = Array(message)
-    let time = bytes.prefix(40).prefix { $0 != UInt8(ascii: " ") }
-    guard let nanoseconds = Timestamp.nanoseconds(String(decoding: time, as: UTF8.self)) else {
-      return (0, bytes)
-    }
-    return (nanoseconds, Array(bytes.dropFirst(time.count + 1)))
   }
 }

@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Support
 
 /// A file with about 1 MiB of an ended task's earlier lines. A query can skip it by its name alone.
 struct LogSegment: Sendable {
@@ -29,7 +30,8 @@ extension LogLines.Line {
   var stored: String { "\(nanoseconds) \(stream.rawValue) \(text)\n" }
 
   static func all(storedIn bytes: [UInt8]) -> [Self] {
-    bytes.split(separator: UInt8(ascii: "\n")).compactMap { line -> Self? in
+    var splitter = LineSplitter()
+    return (splitter.lines(in: bytes) + [splitter.finish()]).compactMap { line -> Self? in
       let parts = line.split(separator: UInt8(ascii: " "), maxSplits: 2, omittingEmptySubsequences: false)
         .map { String(decoding: $0, as: UTF8.self) }
       guard parts.count == 3, let time = Int64(parts[0]), let stream = LogLine.Stream(rawValue: parts[1])

@@ -243,6 +243,7 @@ actor TaskArchive {
   {
     let count = span.tail ?? .max
     let since = span.sinceNanoseconds ?? .min
+    let until = span.untilNanoseconds ?? .max
     let tail = LogLines.Line.all(storedIn: try await directory.read("\(task).log") ?? [])
     if count > tail.count, since <= tail.first?.nanoseconds ?? .max {
       try await waitUntil(every: .milliseconds(100)) { await !copies.contains(task) }
@@ -253,11 +254,14 @@ actor TaskArchive {
         guard count > laterLines, segment.newestNanoseconds >= since else { continue }
         let lines = LogLines.Line.all(storedIn: try await directory.read(segment.name) ?? [])
         for line in lines.suffix(count - laterLines) where line.nanoseconds >= since {
+          guard line.nanoseconds <= until else { return }
           try await deliver(line)
         }
       }
     }
-    for line in tail.suffix(count) where line.nanoseconds >= since { try await deliver(line) }
+    for line in tail.suffix(count) where line.nanoseconds >= since && line.nanoseconds <= until {
+      try await deliver(line)
+    }
   }
 
   // MARK: Files

@@ -3,7 +3,10 @@ package enum Timestamp {
   /// Nanoseconds since 1970. Nil for another format, for the engine's zero time, which means "never", and on
   /// overflow (after April 2262).
   package static func nanoseconds(_ text: some StringProtocol) -> Int64? {
-    let bytes = Array(text.utf8)
+    nanoseconds(bytes: Array(text.utf8))
+  }
+
+  static func nanoseconds(bytes: [UInt8]) -> Int64? {
     guard let (end, minutesAhead) = zone(bytes), let year = number(bytes[0..<4]),
       let month = number(bytes[5..<7]), let day = number(bytes[8..<10]), let hour = number(bytes[11..<13]),
       let minute = number(bytes[14..<16]), let second = number(bytes[17..<19]), year >= 1970

@@ -1,7 +1,7 @@
 public import APIDocuments
 import APITransport
 import AsyncHTTPClient
-public import Cluster
+import Cluster
 import NIOCore
 import Support
 
@@ -41,66 +41,6 @@ extension OperatorClient {
     }
   }
 
-  /// The output of a service's containers on one node. A followed stream resumes when the node's manager
-  /// restarts.
-  ///
-  /// - Parameters:
-  ///   - tail: the number of last lines of each container; nil for all.
-  ///   - since: milliseconds since 1970.
-  public func logs(
-    of service: ServiceName, at manager: Manager, tail: Int?, sinceMilliseconds: Int64?, follows: Bool,
-    isMasked: Bool = false, untilMilliseconds: Int64? = nil
-  ) -> AsyncThrowingStream<LogLine, any Error> {
-    .producing(buffering: Self.waitingElements) { yield in
-      var place = LogPosition()
-      /// Connections in a row that brought nothing; nil before the first that brought something.
-      var failures: Int?
-      while true {
-        let start = place.startMilliseconds
-        let query = Self.query([
-          ("tail", start == nil ? tail.map(String.init) : nil),
-          ("since", (start ?? sinceMilliseconds).map(String.init)), ("follow", follows ? "1" : nil),
-          ("until", untilMilliseconds.map(String.init)),
-        ])
-        do {
-          let body = try await self.open(
-            Question("/v1/logs/\(service.stack)/\(service.service)\(isMasked ? "/masked" : "")" + query),
-            at: manager)
-          try await self.read(body) { text in
-            failures = 0
-            guard !text.isEmpty else { return }
-            let line = try JSON.decode(LogLine.self, from: text.utf8)
-            if !follows || place.take(line) { try await yield(line) }
-          }
-          guard follows else { return }
-        } catch let error as DecodingError {
-          throw ClientError.unreadable(error)
-        } catch {
-          guard follows, let count = failures, count < Self.maximumAttempts else { throw error }
-          failures = count + 1
-        }
-        place.reopen()
-        try await Task.sleep(for: Self.pause)
-      }
-    }
-  }
-
-  /// A page of the requests to a service that have failed or were slow at one node.
-  public func failedRequests(of service: ServiceName, _ query: FailedRequestPage.Query, at manager: Manager)
-    async throws -> FailedRequestPage
-  {
-    let parameters = Self.query([
-      ("tail", query.tail.map { "\($0)" }), ("since", query.sinceMilliseconds.map { "\($0)" }),
-      ("from", query.from.map { "\($0)" }),
-    ])
-    do {
-      return try await document(
-        "/v1/logs/\(service)/\(query.kind)-requests" + parameters, nil, at: manager, within: .seconds(10))
-    } catch let failure as NodeFailure where failure.code == .notFound && query.kind == .slow {
-      throw NodeFailure("its version does not record them; upgrade the node", code: .notFound)
-    }
-  }
-
   /// Decodes server-sent events, and reconnects when the stream breaks or another manager has a complete view.
   private func following<Document: Decodable & Sendable>(
     from start: UInt64 = 0, question: @escaping @Sendable (UInt64) -> Question,
@@ -113,18 +53,19 @@ extension OperatorClient {
         let body = try await self.openWithRetries(question(last))
         var hasSearched = false
         do {
-          try await self.read(body) { line in
-            guard line.hasPrefix("data: ") else { return }
-            let document = try JSON.decode(Document.self, from: line.utf8.dropFirst(6))
-            // The manager that gives a complete status is asked first from then on.
-            if isIncomplete(document), !hasSearched, let status = try? await self.status(),
-              status.freshness.warning == nil
-            {
-              throw NodeFailure("its view is incomplete")
+          try await self.read(body) { lines in
+            for line in lines where line.starts(with: "data: ".utf8) {
+              let document = try JSON.decode(Document.self, from: line.dropFirst(6))
+              // The manager that gives a complete status is asked first from then on.
+              if isIncomplete(document), !hasSearched, let status = try? await self.status(),
+                status.freshness.warning == nil
+              {
+                throw NodeFailure("its view is incomplete")
+              }
+              hasSearched = isIncomplete(document)
+              last = place(document)
+              try await yield(document)
             }
-            hasSearched = isIncomplete(document)
-            last = place(document)
-            try await yield(document)
           }
         } catch let error as DecodingError {
           throw ClientError.unreadable(error)
@@ -136,18 +77,18 @@ extension OperatorClient {
     }
   }
 
-  /// Reads a stream line by line. Silence counts toward the timeout only while the reader waits, so a slow
+  /// Reads a stream's lines as they arrive. Silence counts toward the timeout only while the reader waits, so a slow
   /// reader does not make the manager seem gone.
-  private func read(
-    _ body: HTTPClientResponse.Body, _ take: (String) async throws -> Void
+  func read(
+    _ body: HTTPClientResponse.Body, _ take: ([[UInt8]]) async throws -> Void
   ) async throws {
-    var lines = LineSplitter()
+    var splitter = LineSplitter()
     var silentBeats = 0
     for try await part in body.withBeats(every: .nanoseconds(silence.nanoseconds / 10)) {
       switch part {
       case .element(let buffer):
         silentBeats = 0
-        for line in lines.append(buffer) { try await take(line) }
+        try await take(buffer.withUnsafeReadableBytes { splitter.lines(in: $0) })
       case .beat:
         silentBeats += 1
         guard silentBeats < 10 else { throw HTTPClientError.readTimeout }
@@ -157,13 +98,13 @@ extension OperatorClient {
   }
 
   /// The number of consecutive attempts to open a stream, and the pause between them.
-  private static let maximumAttempts = 10
-  private static let pause = Swift.Duration.milliseconds(500)
+  static let maximumAttempts = 10
+  static let attemptInterval = Swift.Duration.milliseconds(500)
 
   /// Retries, to outlast an election or a manager's restart.
   private func openWithRetries(_ question: Question) async throws -> HTTPClientResponse.Body {
     var failures = 0
-    return try await waitFor(every: Self.pause) { () -> HTTPClientResponse.Body? in
+    return try await waitFor(every: Self.attemptInterval) { () -> HTTPClientResponse.Body? in
       do throws(ClientError) {
         return try await open(question)
       } catch {
@@ -175,24 +116,5 @@ extension OperatorClient {
   }
 
   /// The number of elements that are buffered before backpressure applies.
-  private static let waitingElements = 256
-}
-
-/// Cuts a stream of bytes into lines.
-struct LineSplitter {
-  private var rest: [UInt8] = []
-
-  /// The lines that these bytes complete, without their ends.
-  mutating func append(_ buffer: ByteBuffer) -> [String] {
-    var lines: [String] = []
-    for byte in buffer.readableBytesView {
-      if byte == UInt8(ascii: "\n") {
-        lines.append(String(decoding: rest, as: UTF8.self))
-        rest.removeAll(keepingCapacity: true)
-      } else {
-        rest.append(byte)
-      }
-    }
-    return lines
-  }
+  static let waitingElements = 256
 }

@@ -52,6 +52,8 @@ public struct FailedRequest: Hashable, Codable, Sendable {
   public var wallClockMilliseconds: Int64
   /// The node whose HAProxy has seen the failure.
   public var node: String
+  /// As `stack/service`. Only `tercet logs STACK` adds it.
+  public var service: String?
   public var cause: Cause
   /// The cause in words.
   public var message: String

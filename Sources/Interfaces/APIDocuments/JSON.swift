@@ -18,6 +18,31 @@ public enum JSON {
     try JSONDecoder().decode(type, from: Data(bytes))
   }
 
+  /// One line for each document, each with its newline.
+  package static func lines(_ documents: [some Encodable]) -> [UInt8] {
+    let encoder = encoder()
+    var bytes: [UInt8] = []
+    for document in documents {
+      encoded(document, by: encoder).withUnsafeBytes { bytes.append(contentsOf: $0) }
+      bytes.append(UInt8(ascii: "\n"))
+    }
+    return bytes
+  }
+
+  /// Reads one document from each line. As one array, they share the cost of setting up the decoder.
+  package static func decode<Document: Decodable>(_ type: Document.Type, lines: [[UInt8]]) throws
+    -> [Document]
+  {
+    guard !lines.isEmpty else { return [] }
+    var array: [UInt8] = []
+    for line in lines {
+      array.append(array.isEmpty ? UInt8(ascii: "[") : UInt8(ascii: ","))
+      array += line
+    }
+    array.append(UInt8(ascii: "]"))
+    return try decode([Document].self, from: array)
+  }
+
   private static func encoder() -> JSONEncoder {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

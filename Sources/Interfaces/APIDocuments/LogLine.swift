@@ -1,7 +1,7 @@
 public import Cluster
 
 /// One line of a container's output.
-public struct LogLine: Hashable, Codable, Sendable {
+public struct LogLine: TimedLine {
   public enum Stream: OpenEnum {
     case output
     case error
@@ -12,6 +12,8 @@ public struct LogLine: Hashable, Codable, Sendable {
     ]
   }
 
+  /// As `stack/service`. Only the lines of a whole stack have it.
+  public var service: String?
   public var task: TaskID
   public var slot: Int
   public var node: String

@@ -6,13 +6,14 @@ import Logging
 import Manager
 import ServerSupport
 
-// The sessions of this node's Postgres servers. They are no part of the cluster's state, so they bypass the log.
+// The sessions and logs of this node's Postgres servers. They are no part of the cluster's state, so they bypass Raft.
 
 extension OperatorRoutes {
   func addActivityRoutes(to router: Router<OperatorContext>) {
     route(
       router, .get, "/v1/databases/{name}/activity", for: .viewer, needsQuorum: true, isVerbatim: true,
       getActivity)
+    route(router, .get, "/v1/databases/{name}/logs", for: .deployer, needsQuorum: true, getServerLog)
     route(router, .post, "/v1/databases/{name}/sessions/{id}/end", for: .deployer, needsQuorum: true) {
       try await interruptSession(ending: true, $1)
     }
@@ -30,6 +31,19 @@ extension OperatorRoutes {
       activity.sessions[index].query = nil
     }
     return .json(activity)
+  }
+
+  /// The log quotes queries, so it has the rule of `controls`. It does not say which roles are superusers, so a deployer
+  /// gets the sessions of the roles that the stack declares, whose passwords that deployer has.
+  @Sendable private func getServerLog(_ request: Request, _ context: OperatorContext) async throws -> Response
+  {
+    let database = try await authorizedDatabase(context)
+    try await requireServer(of: database)
+    let specification = database.specification
+    let declared = [specification.owner] + (specification.roles ?? []).map(\.name)
+    let roles = context.caller?.grant?.role == .admin ? nil : declared
+    return try send(
+      await gateway.log(of: specification, request.logRange(), onlyOfRoles: roles), for: request)
   }
 
   private func interruptSession(ending: Bool, _ context: OperatorContext) async throws -> Response {
@@ -52,11 +66,14 @@ extension OperatorRoutes {
   }
 
   private func activity(of database: Database) async throws -> ServerActivity {
+    try await requireServer(of: database)
+    return try await gateway.activity(ofDatabase: database.specification.name)
+  }
+
+  private func requireServer(of database: Database) async throws {
+    guard !database.members.contains(await gateway.view().node) else { return }
     let name = database.specification.name
-    guard database.members.contains(await gateway.view().node) else {
-      throw GatewayError.unavailable(reason: "it runs no server of database \(name); see `tercet db status`")
-    }
-    return try await gateway.activity(ofDatabase: name)
+    throw GatewayError.unavailable(reason: "it runs no server of database \(name); see `tercet db status`")
   }
 }
 

@@ -38,69 +38,6 @@ extension OperatorRoutes {
     }
   }
 
-  /// Container output may contain passwords, so an operator needs rights to the stack.
-  private func loggedService(_ context: OperatorContext) throws -> ServiceName {
-    let parts = (try context.parameters.require("stack"), try context.parameters.require("service"))
-    if try context.requireCaller().grant != nil { try context.require(stack: parts.0) }
-    guard let service = ServiceName("\(parts.0)/\(parts.1)") else {
-      throw APIFailure(.badRequest, .badRequest, "\(parts.0)/\(parts.1) is not a valid service name")
-    }
-    return service
-  }
-
-  func getRequests(_ request: Request, _ context: OperatorContext, kind: FailedRequestPage.Kind) async throws
-    -> Response
-  {
-    let service = try loggedService(context)
-    let query = FailedRequestPage.Query(
-      kind: kind, tail: try request.number("tail", as: Int.self),
-      sinceMilliseconds: try request.number("since", as: Int64.self),
-      from: try request.number("from", as: Int.self))
-    return .json(try await configuration.failedRequests?(service, query) ?? FailedRequestPage())
-  }
-
-  func getLogs(_ request: Request, _ context: OperatorContext, isMasked: Bool) async throws -> Response {
-    let service = try loggedService(context)
-    let until = try request.number("until", as: Int64.self) ?? .max
-    let follows = request.flag("follow")
-    let lines = try await gateway.logs(
-      of: service, tail: try request.number("tail", as: Int.self),
-      sinceMilliseconds: try request.number("since", as: Int64.self, atMost: Self.lastTime), follows: follows)
-    return try stream(contentType: "application/x-ndjson") { writer in
-      // A day's log has millions of lines, so they are written in batches unless the reader follows them.
-      var batch = ByteBuffer()
-      do {
-        for try await part in lines.withBeats(every: configuration.keepAlive).cancelOnGracefulShutdown() {
-          switch part {
-          case .element(var line):
-            guard line.wallClockMilliseconds <= until,
-              let text = isMasked
-                ? await gateway.view().state.maskedOutput(line.text, of: line.task) : line.text
-            else { continue }
-            line.text = text
-            batch.writeImmutableBuffer(LogText.buffer(line))
-            if !follows, batch.readableBytes < LogText.batchBytes { continue }
-          case .beat: batch.writeImmutableBuffer(LogText.keepAlive)
-          case .end: break
-          }
-          if batch.readableBytes > 0 { try await writer.write(batch) }
-          batch = ByteBuffer()
-          // When following, the stream stays open even if there are no containers yet.
-          if case .end = part, !follows { return }
-        }
-      } catch {
-        // The lines before the error still count, if the reader is there.
-        if batch.readableBytes > 0 { try? await writer.write(batch) }
-        throw error
-      }
-      // Lines are missing, so the response must not appear complete.
-      if !follows { throw CancellationError() }
-    }
-  }
-
-  /// The largest time, in milliseconds since 1970, that does not overflow in nanoseconds.
-  private static let lastTime = Int64.max / 1_000_000
-
   // MARK: Shared by all streams
 
   /// Streams the events that `next` returns: at once, then after each change of the view, until it returns
@@ -173,14 +110,6 @@ extension ProgressReport {
   fileprivate func reaches(_ index: UInt64, before last: ProgressReport) -> Bool {
     last.appliedIndex < index && index <= appliedIndex
   }
-}
-
-/// Lines of JSON; an empty one keeps the connection alive.
-enum LogText {
-  static let keepAlive = ByteBuffer(string: "\n")
-  static let batchBytes = 32 << 10
-
-  static func buffer(_ line: LogLine) -> ByteBuffer { ByteBuffer(string: JSON.text(line) + "\n") }
 }
 
 /// One event of a stream (HTML Living Standard, section 9.2).

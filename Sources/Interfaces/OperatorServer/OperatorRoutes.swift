@@ -20,18 +20,7 @@ struct OperatorRoutes {
   var monitoring: (any MonitoringGateway)?
 
   func add(to router: Router<OperatorContext>) {
-    route(router, .get, "/v1/logs/{stack}/{service}", for: .logReader) {
-      try await getLogs($0, $1, isMasked: false)
-    }
-    route(router, .get, "/v1/logs/{stack}/{service}/masked", for: .deployer) {
-      try await getLogs($0, $1, isMasked: true)
-    }
-    route(router, .get, "/v1/logs/{stack}/{service}/failed-requests", for: .logReader) {
-      try await getRequests($0, $1, kind: .failed)
-    }
-    route(router, .get, "/v1/logs/{stack}/{service}/slow-requests", for: .logReader) {
-      try await getRequests($0, $1, kind: .slow)
-    }
+    addContainerLogRoutes(to: router)
     addEngineRoutes(to: router)
     addVolumeRoutes(to: router)
     addRemovedDataRoutes(to: router)

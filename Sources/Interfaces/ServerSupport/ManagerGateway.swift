@@ -66,10 +66,14 @@ public protocol ManagerGateway: Sendable {
     write: @escaping @Sendable ([UInt8]) async -> Void
   ) async throws
 
-  /// The output of a service's containers on this node, optionally followed.
-  func logs(
-    of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
-  ) async throws(GatewayError) -> AsyncThrowingStream<LogLine, any Error>
+  /// The output of containers on this node.
+  func logs(of scope: LogScope, _ range: LogRange) async throws(GatewayError) -> LogStream<LogLine>
+
+  /// The log of this node's server of a database.
+  ///
+  /// - Parameter roles: hides the entries of other roles' sessions, and all others that may quote a query.
+  func log(of database: DatabaseSpecification, _ range: LogRange, onlyOfRoles roles: [String]?)
+    async throws(GatewayError) -> LogStream<DatabaseLogLine>
 }
 
 extension ManagerGateway {
@@ -100,6 +104,12 @@ extension ManagerGateway {
 
   public func interrupt(session id: String, ofDatabase name: String, ending: Bool) async throws(GatewayError)
     -> SessionInterruption
+  {
+    throw .unavailable(reason: "this node does not manage databases")
+  }
+
+  public func log(of database: DatabaseSpecification, _ range: LogRange, onlyOfRoles roles: [String]?)
+    async throws(GatewayError) -> LogStream<DatabaseLogLine>
   {
     throw .unavailable(reason: "this node does not manage databases")
   }

@@ -14,8 +14,6 @@ public protocol SwarmGateway: Sendable {
 
   func endedTasks(on node: String) async throws -> [EndedTask]
 
-  /// Passes on the output of a service's containers on one node, at the pace of `take`.
-  func readLogs(
-    of service: ServiceName, on node: String, tail: Int?, sinceMilliseconds: Int64?, follows: Bool,
-    take: @Sendable (LogLine) async throws -> Void) async throws
+  /// The output of a service's containers on one node.
+  func logs(of service: ServiceName, _ range: LogRange, on node: String) async throws -> LogStream<LogLine>
 }

@@ -62,6 +62,9 @@ final class ArchiveTests {
     }
     for start in [0, 9, 10, 119, 120, 130] {
       #expect(try await times(1, LogSpan(sinceNanoseconds: Int64(start)), in: archive) == Array(start..<130))
+      #expect(
+        try await times(1, LogSpan(untilNanoseconds: Int64(start)), in: archive)
+          == (0..<130).filter { $0 <= start })
     }
   }
 

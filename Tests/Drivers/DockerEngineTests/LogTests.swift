@@ -64,6 +64,20 @@ extension RealContainers {
       }
     }
 
+    @Test("the lines of two containers are merged by time, up to `until`")
+    func merged() async throws {
+      try await Lab.with { lab in
+        let launches = [1, 2].map { lab.launch($0, "for i in 1 2 3 4 5 6; do echo $i; sleep 0.3; done") }
+        for launch in launches { #expect(await lab.engine.perform(runTask: launch) == .done) }
+        var query = LogQuery(scope: .stack(launches[0].task.service.stack))
+        try await eventually("both wrote") { [query] in try await lab.lines(query).count == 12 }
+        let times = try await lab.lines(query).map(\.nanoseconds)
+        #expect(times == times.sorted())
+        query.untilNanoseconds = times[7]
+        #expect(try await lab.lines(query).map(\.nanoseconds) == Array(times[...7]))
+      }
+    }
+
     @Test("a followed task's lines end with it")
     func followTask() async throws {
       try await Lab.with { lab in

@@ -1,6 +1,7 @@
 import Cluster
 import DockerEngine
 import Foundation
+import Support
 import Testing
 import Timing
 

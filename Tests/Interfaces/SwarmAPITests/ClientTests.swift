@@ -27,14 +27,15 @@ private struct OneLineGateway: SwarmGateway {
     return [task]
   }
 
-  func readLogs(
-    of service: ServiceName, on node: String, tail: Int?, sinceMilliseconds: Int64?, follows: Bool,
-    take: @Sendable (LogLine) async throws -> Void
-  ) async throws {
+  func logs(of service: ServiceName, _ range: LogRange, on node: String) async throws -> LogStream<LogLine> {
     guard node == "a" else { throw GatewayError.unavailable(reason: "silent") }
-    try await take(
-      LogLine(
-        task: TaskID(35), slot: 7, node: node, stream: .output, wallClockMilliseconds: 1_005, text: "hello"))
+    let line = LogLine(
+      task: TaskID(35), slot: 7, node: node, stream: .output, wallClockMilliseconds: 1_005, text: "hello")
+    return AsyncThrowingStream { continuation in
+      continuation.yield(.missing("task 10: unreadable"))
+      continuation.yield(.lines([line]))
+      continuation.finish()
+    }
   }
 }
 
@@ -98,6 +99,7 @@ private struct OneLineGateway: SwarmGateway {
       #expect(response.contains("1970-01-01T00:00:01.005000000Z com.docker.swarm.node.id=a,"))
       #expect(response.contains("com.docker.swarm.task.id=z hello\n"))
       #expect(response.contains("the lines of node b are missing: silent"))
+      #expect(response.contains("the lines of node a are missing: task 10: unreadable"))
       let task = try await sockets.client("GET /tasks/z HTTP/1.0\r\n\r\n").read()
       #expect(task.contains(#""Slot":7"#))
     }

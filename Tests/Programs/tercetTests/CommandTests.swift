@@ -384,7 +384,7 @@ struct CommandTests {
   func usage() async throws {
     for arguments in [
       ["scale", "web=1"], ["scale", "shop/web=-1"], ["purge"], ["purge", "news"], ["deploy"], ["explode"],
-      ["log", "--limit", "-1"], ["deploy", "x.yml", "--timeout", "soon"], ["logs", "web"],
+      ["log", "--limit", "-1"], ["deploy", "x.yml", "--timeout", "soon"], ["logs", "shop/web/1"],
     ] {
       #expect(try await CommandLineTool.run(arguments).code == 64, "\(arguments)")
     }
@@ -639,6 +639,24 @@ struct CommandTests {
       let tool = try await ana.tercet("logs", "shop/web")
       #expect(tool.code == 1 && tool.output.contains("here"), "\(tool)")
       #expect(tool.errors.contains("lines of b are missing"))
+    }
+  }
+
+  @Test("a stack's logs name each line's service, are harmless in a pipe, and say which log is unreadable")
+  func stackLogs() async throws {
+    let manager = Self.scene()
+    manager.decide(.deploy(FakeManager.webStack()))
+    var line = LogLine(
+      task: TaskID(1), slot: 1, node: "a", stream: .output, wallClockMilliseconds: 7, text: "\u{1b}[2Jhere")
+    line.service = "shop/web"
+    manager.setLogs([line])
+    manager.setLogGap("task 2: no driver")
+    try await Operator.withManager(manager) { ana async throws in
+      let tool = try await ana.tercet("logs", "shop")
+      #expect(tool.output == "1970-01-01 00:00:00.007  web  a.1  \\x1b[2Jhere\n", "\(tool)")
+      #expect(tool.code == 1 && tool.errors.contains("lines of a are missing: task 2: no driver"), "\(tool)")
+      let misspelled = try await ana.tercet("logs", "shpo")
+      #expect(misspelled.code == 1 && misspelled.errors.contains("shop"), "\(misspelled)")
     }
   }
 }

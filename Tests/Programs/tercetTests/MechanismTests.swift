@@ -23,7 +23,7 @@ struct MechanismTests {
         "DockerEngine/Deadline.swift": 2, "APITransport/Beats.swift": 1,
         // Periods and pauses that throw when they are cancelled.
         "Commands/Top.swift": 1, "Maintain/MaintenanceRun.swift": 1, "Join/Join.swift": 1,
-        "Progress/StallDetector.swift": 1, "APIClient/OperatorClient+Streams.swift": 2,
+        "Progress/StallDetector.swift": 1, "APIClient/OperatorClient+Streams.swift": 1,
         "OperatorServer/OperatorRoutes+Confirmation.swift": 1,
         "OperatorServer/OperatorRoutes+Streams.swift": 1,
         "Backups/BackupJob.swift": 1, "DockerEngine/DockerEngine+Logs.swift": 1,

@@ -26,6 +26,7 @@ public final class FakeManager: ManagerGateway {
     var held: [CheckedContinuation<Void, Never>] = []
     var databasePort: Int?
     var logs: [LogLine] = []
+    var logGap: String?
     var wallClockMilliseconds: Int64 = 1_700_000_000_000
     var atBarrier: (@Sendable () -> Void)?
   }
@@ -223,15 +224,20 @@ public final class FakeManager: ManagerGateway {
   /// The number of open change streams.
   public var watchers: Int { storage.withLock { $0.watchers.count } }
 
-  public func logs(
-    of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
-  ) async throws(GatewayError) -> AsyncThrowingStream<LogLine, any Error> {
+  /// The reason why a part of each log is missing.
+  public func setLogGap(_ reason: String?) { storage.withLock { $0.logGap = reason } }
+
+  public func logs(of scope: LogScope, _ range: LogRange) async throws(GatewayError) -> LogStream<LogLine> {
     try check()
-    let all = storage.withLock { $0.logs }.filter { $0.wallClockMilliseconds >= sinceMilliseconds ?? 0 }
-    let lines = tail.map { all.suffix($0) } ?? all[...]
+    let times = (range.sinceMilliseconds ?? 0)...(range.untilMilliseconds ?? .max)
+    let all = storage.withLock { $0.logs }.filter { times.contains($0.wallClockMilliseconds) }
+    let lines = Array(all.suffix(range.tail ?? .max))
     return AsyncThrowingStream { continuation in
-      for line in lines { continuation.yield(line) }
-      guard !follows else { return }
+      if let reason = storage.withLock({ $0.logGap }) { continuation.yield(.missing(reason)) }
+      for start in stride(from: 0, to: lines.count, by: 10) {
+        continuation.yield(.lines(Array(lines[start...].prefix(10))))
+      }
+      guard !range.follows else { return }
       Task {
         await waitWhileHeld()
         continuation.finish()

@@ -51,8 +51,8 @@ def blog(extra=""):
 def test_roles():
     """Every route outside a role is refused and logged; a deployer stays within its stacks."""
     sources = "".join(each.read_text() for each in (lab.ROOT / "Sources").rglob("OperatorRoutes*.swift"))
-    # Some routes are tried with two databases.
-    routes = {re.sub(r"/databases/\w+", "/databases/NAME", route) for route in ROUTES}
+    # Some routes are tried with two databases or two stacks.
+    routes = {re.sub(r"(/databases|/v1/logs)/\w+", r"\1/NAME", route) for route in ROUTES}
     check(len(re.findall(r'"/v1/', sources)) == len(routes), "the table has every route")
     viewer, deployer = add_operator("vera", "viewer"), add_operator("ci", "deployer", "--stack", "blog")
     check_routes("nobody", None, None)

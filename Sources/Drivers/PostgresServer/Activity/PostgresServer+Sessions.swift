@@ -42,21 +42,15 @@ extension PostgresServer {
     }
   }
 
-  /// On a thread of its own, because the disk may be stalled.
   private func withConnection<Value: Sendable>(
     to database: String, _ body: @escaping @Sendable (Connection) throws -> Value
   ) async throws -> Value {
     let data = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: database).data
-    return try await withCheckedThrowingContinuation { continuation in
-      QueueExecutor.detach(label: "postgres.sessions") {
-        continuation.resume(
-          with: Result {
-            guard let server = ServerProcess.running(in: data) else {
-              throw PostgresError.notRunning(database: database)
-            }
-            return try body(Connection(to: server, within: .seconds(5)))
-          })
+    return try await Self.onOwnThread {
+      guard let server = ServerProcess.running(in: data) else {
+        throw PostgresError.notRunning(database: database)
       }
+      return try body(Connection(to: server, within: .seconds(5)))
     }
   }
 }

@@ -113,7 +113,7 @@ extension Problem {
     case .databaseNotReplicated:
       "Keep the primary running. If the secondary's lag in `tercet db status \(subject)` does not shrink, run `tercet doctor`."
     case .databaseReplicationStalled:
-      "Keep the primary running. Test the link with `tercet doctor`, and read log/ in the database's directory on \(node)."
+      "Keep the primary running. Test the link with `tercet doctor`, and read `tercet db logs \(subject)`."
     case .databasePrimaryLost:
       "Bring the primary back. Accept lost commits only if it is gone for good, and switched off."
     case .databaseCopyBehind:
@@ -130,14 +130,14 @@ extension Problem {
     case .databaseManagerAway: "Start tercetd on \(node), or a failover follows."
     case .databaseMovePending: "Repair the uplink, or wait for the move."
     case .databaseCopyFailed: "Remove that cause; Tercet retries the copy by itself."
-    case .databaseStepFailed: "Read log/ in the database's directory on \(node); Tercet retries by itself."
+    case .databaseStepFailed: "Read `tercet db logs \(subject)`; Tercet retries by itself."
     case .postgresUnavailable:
       "Check the `postgres` section of tercetd.yaml and the data directory on \(node)."
     case .databaseHung: "Tercet fails over or restarts it. Check the disk of \(node)."
     case .databaseDiskFull: "Free space on \(node) or enlarge the volume. Never delete WAL files."
     case .databaseOverloaded: "Find the load or the blocking session with `tercet db activity \(subject)`."
     case .databaseCrashed:
-      "Read Postgres' log and `journalctl -k` on \(node). If memory ran out, lower work_mem or max_connections."
+      "Read `tercet db logs \(subject)`, and `journalctl -k` on \(node). If memory ran out, lower work_mem or max_connections."
     case .databaseFenced: "Restore its link to the leader or the secondary; the fence then lifts by itself."
     case .databaseDamaged: "Check the disk of \(node), and read `tercet db status \(subject)`."
     case .databaseUnsafe: "Apply the remedy in the message."

@@ -60,29 +60,37 @@ extension ClientSession {
 
   /// - Returns: a sentence for each node whose lines are missing.
   private func copy(_ logs: LogRequest, through gateway: any SwarmGateway) async -> [String] {
-    await withTaskGroup(of: String?.self) { group in
-      for node in logs.lostNodes { group.addTask { await missing(node, "it is lost", in: logs) } }
-      for node in logs.nodes {
-        group.addTask {
-          do {
-            try await gateway.readLogs(
-              of: logs.service, on: node, tail: logs.tail, sinceMilliseconds: logs.sinceMilliseconds,
-              follows: logs.follows
-            ) { line in
-              guard logs.includes(line) else { return }
-              loggedTasks.add(line, serviceID: logs.serviceID)
-              try await client.writeChunk(logs.bytes(of: line))
-            }
-            return nil
-          } catch {
-            return await missing(node, "\(error)", in: logs)
-          }
-        }
-      }
+    await withTaskGroup(of: [String].self) { group in
+      for node in logs.lostNodes { group.addTask { [await missing(node, "it is lost", in: logs)] } }
+      for node in logs.nodes { group.addTask { await copy(logs, on: node, through: gateway) } }
       var failures: [String] = []
-      for await failure in group { if let failure { failures.append(failure) } }
+      for await more in group { failures += more }
       return failures.sorted()
     }
+  }
+
+  private func copy(_ logs: LogRequest, on node: String, through gateway: any SwarmGateway) async -> [String]
+  {
+    let range = LogRange(tail: logs.tail, sinceMilliseconds: logs.sinceMilliseconds, follows: logs.follows)
+    var failures: [String] = []
+    do {
+      for try await part in try await gateway.logs(of: logs.service, range, on: node) {
+        switch part {
+        case .missing(let reason): failures.append(await missing(node, reason, in: logs))
+        case .lines(let lines):
+          var chunk = ByteBuffer()
+          for line in lines where logs.includes(line) {
+            loggedTasks.add(line, serviceID: logs.serviceID)
+            chunk.writeImmutableBuffer(logs.bytes(of: line))
+          }
+          // An empty chunk would end the response.
+          if chunk.readableBytes > 0 { try await client.writeChunk(chunk) }
+        }
+      }
+    } catch {
+      failures.append(await missing(node, "\(error)", in: logs))
+    }
+    return failures
   }
 
   /// A followed stream may never end, so there the sentence is also sent at once, as a line of a task.

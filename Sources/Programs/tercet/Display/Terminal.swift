@@ -35,7 +35,7 @@ struct Terminal {
   /// Unbuffered even for a pipe, unlike `print`. Exits the process if the write fails.
   func write(_ text: String) { writeUnescaped(escaped(text)) }
 
-  /// For cursor movements, and for `tercet logs`.
+  /// For cursor movements, and for the lines of `LogText`.
   func writeUnescaped(_ text: String) { Tercet.output.write(text) }
 
   /// Only line breaks, tabs and the colours of `paint` remain. JSON keeps its meaning.

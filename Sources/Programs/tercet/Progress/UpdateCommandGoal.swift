@@ -58,7 +58,7 @@ struct UpdateCommandGoal: Equatable {
     StandardError.line("tercet: output of \(job), run \(run.run):")
     let own = Set(run.tasks.map(\.id))
     var printer = LogPrinter(
-      client: client, service: job, tail: 100, follow: false, json: false, isMasked: true)
+      client: client, scope: .service(job), range: LogRange(tail: 100), json: false, isMasked: true)
     printer.nodes = run.tasks.map(\.node)
     printer.shows = { own.contains($0.description) }
     try? await printer.run()

@@ -8,13 +8,30 @@ import VolumeStore
 
 /// The runtime has the methods that step the manager. These turn its drivers' answers into API documents.
 extension ManagerRuntime: ManagerGateway {
-  public func logs(
-    of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
-  ) async throws(GatewayError) -> AsyncThrowingStream<APIDocuments.LogLine, any Error> {
+  public func logs(of scope: LogScope, _ range: LogRange) async throws(GatewayError)
+    -> LogStream<APIDocuments.LogLine>
+  {
     // A node without Docker has no container logs.
     guard let containers = drivers.containers else { return AsyncThrowingStream { $0.finish() } }
-    return containers.lines(
-      of: service, node: node, tail: tail, sinceMilliseconds: sinceMilliseconds, follows: follows)
+    return containers.lines(of: scope, range, node: node)
+  }
+
+  public func log(of database: DatabaseSpecification, _ range: LogRange, onlyOfRoles roles: [String]?)
+    async throws(GatewayError) -> LogStream<DatabaseLogLine>
+  {
+    guard let databases = drivers.databases else {
+      throw .unavailable(reason: "this node does not manage databases")
+    }
+    var query = ServerLogQuery()
+    query.tail = range.tail
+    query.sinceMilliseconds = range.sinceMilliseconds
+    query.untilMilliseconds = range.untilMilliseconds
+    query.follows = range.follows
+    query.timeZone = database.parameters["log_timezone"]
+    query.filter = roles.map { ServerLogFilter(roles: $0, database: database.name) }
+    return databases.log(of: database.name, query) { [node] lines in
+      .lines(lines.map { DatabaseLogLine(node: node, wallClockMilliseconds: $0.milliseconds, text: $0.text) })
+    }
   }
 
   public func backups(_ query: RepositoryQuery, within limit: Swift.Duration) async throws(GatewayError)

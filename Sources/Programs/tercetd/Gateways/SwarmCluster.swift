@@ -36,19 +36,11 @@ struct SwarmCluster: SwarmGateway {
     return try await client.endedTasks(ofStack: nil, at: endpoint, withinSeconds: 2)
   }
 
-  func readLogs(
-    of service: ServiceName, on node: String, tail: Int?, sinceMilliseconds: Int64?, follows: Bool,
-    take: @Sendable (APIDocuments.LogLine) async throws -> Void
-  ) async throws {
-    guard node != self.node else {
-      let lines = try await runtime.logs(
-        of: service, tail: tail, sinceMilliseconds: sinceMilliseconds, follows: follows)
-      for try await line in lines { try await take(line) }
-      return
-    }
+  func logs(of service: ServiceName, _ range: LogRange, on node: String) async throws
+    -> LogStream<APIDocuments.LogLine>
+  {
+    guard node != self.node else { return try await runtime.logs(of: .service(service), range) }
     let (client, endpoint) = try await nodes.connect(to: node)
-    let lines = client.logs(
-      of: service, at: endpoint, tail: tail, sinceMilliseconds: sinceMilliseconds, follows: follows)
-    for try await line in lines { try await take(line) }
+    return client.logs(of: .service(service), range, at: endpoint)
   }
 }

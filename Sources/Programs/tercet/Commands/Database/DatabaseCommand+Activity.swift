@@ -51,14 +51,8 @@ extension DatabaseCommand {
 
     func run(with client: OperatorClient) async throws {
       let status = try await client.status(isCurrent: true).database(named: database)
-      var nodes: [String] = []
-      for node in [status.primary, status.secondary].compactMap(\.self) + status.servers.map(\.node)
-      where !nodes.contains(node) { nodes.append(node) }
-      guard !nodes.isEmpty else {
-        throw CommandFailure(.error, "database \(database) has no server: it is \(status.condition)")
-      }
       var servers: [Document.Server] = []
-      for node in nodes {
+      for node in try status.serverNodes() {
         let server = try await server(on: node, isPrimary: node == status.primary, client)
         servers.append(server)
         if let id = end ?? cancel, (server.sessions ?? []).contains(where: { $0.id == id }) {

@@ -8,7 +8,8 @@ struct DatabaseCommand: ParsableCommand {
     commandName: "db", abstract: "Inspects and operates the Postgres databases.",
     discussion: "Databases are created and configured by `tercet deploy`.",
     subcommands: [
-      List.self, Status.self, History.self, Activity.self, Psql.self, Promote.self, Restart.self, Reinit.self,
+      List.self, Status.self, History.self, Activity.self, Logs.self, Psql.self, Promote.self, Restart.self,
+      Reinit.self,
       Pause.self, Resume.self,
       Adopt.self,
       Remove.self, Prune.self, Copy.self, Dump.self, Import.self, Upgrade.self, UpdateExtensions.self,
@@ -23,6 +24,22 @@ extension OperatorClient {
   func operableDatabase(named name: String) async throws -> (database: DatabaseStatus, index: UInt64) {
     let status = try await status(isCurrent: true)
     return (try status.database(named: name), status.appliedIndex)
+  }
+}
+
+extension DatabaseStatus {
+  /// The nodes of its servers, the primary's first.
+  ///
+  /// - Throws: `CommandFailure` if it has no server.
+  func serverNodes() throws -> [String] {
+    var nodes: [String] = []
+    for node in [primary, secondary].compactMap(\.self) + servers.map(\.node) where !nodes.contains(node) {
+      nodes.append(node)
+    }
+    guard !nodes.isEmpty else {
+      throw CommandFailure(.error, "database \(name) has no server: it is \(condition)")
+    }
+    return nodes
   }
 }
 

@@ -45,7 +45,8 @@ extension JobCommand {
       let own = Set(tasks.map(\.id))
       let others = Set(runs.flatMap(\.tasks).map(\.id)).subtracting(own)
       var printer = LogPrinter(
-        client: client, service: name, tail: tail, follow: follow, json: cluster.json)
+        client: client, scope: .service(name), range: LogRange(tail: tail, follows: follow),
+        json: cluster.json)
       if follow {
         printer.shows = { !others.contains($0.description) }
       } else {
