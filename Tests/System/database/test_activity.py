@@ -31,15 +31,6 @@ def sessions(*arguments):
     return {(server["node"], each["pid"]): each for server in document["servers"] for each in server["sessions"]}
 
 
-def operator(name, *role):
-    """Returns the options of a command that runs as this new operator."""
-    home = lab.DIRECTORY / "operators" / name
-    if not home.exists():
-        token = json.loads(cluster.tercet("operator", "add", name, "--json", "--role", *role).stdout)["token"]
-        cluster.tercet("join", token, "--home", str(home))
-    return "--home", str(home)
-
-
 def pid_of(session):
     return session.connection.get_backend_pid()
 
@@ -107,9 +98,9 @@ def test_stopped_migration(drill):
 @busy
 def test_roles(drill):
     cluster.tercet("authority", "import", str(lab.DIRECTORY / "cluster/authority"))
-    viewer = operator("vera", "viewer")
-    deployer = operator("dora", "deployer", "--stack", NAME)
-    neighbour = operator("nina", "deployer", "--stack", "blog")
+    viewer = cluster.operator("vera", "viewer")
+    deployer = cluster.operator("dora", "deployer", "--stack", NAME)
+    neighbour = cluster.operator("nina", "deployer", "--stack", "blog")
     reader, idle, administrator = drill.session("b"), drill.session("a"), drill.enter_context(servers.as_superuser("a"))
     administrator.query("SELECT 'for admins'")
     reader.send(f"SELECT pg_sleep(100), '{SECRET}'")

@@ -173,3 +173,48 @@ def test_routed_host():
         found = [(each["host"], each["status"], each["cause"]) for each in recorded("routed", f"/none/{zone}")]
         check(found == [("www.site.test", 503, "noTask")], f"the route's own 503 is recorded once: {found}")
     lab.tercet("remove", "--yes", "routed")
+
+
+def test_stack_logs():
+    """A stack's services are merged by time, an unreadable log is named, and a rotation does not end --follow."""
+
+    def service(node, port, **keys):
+        return {
+            "image": "example/failing:1",
+            "command": ["/usr/bin/python3", "/failing_app.py"],
+            "volumes": ["/usr:/usr:ro"],
+            "ports": [f"{port}:8000"],
+            "stop_signal": "SIGKILL",
+            "deploy": {"placement": {"constraints": [f"node.hostname == {node}"]}},
+        } | keys
+
+    rotating = {"options": {"max-size": "20k", "max-file": "5"}}
+    services = {
+        "one": service("a", 8091, logging=rotating),
+        "two": service("a", 8092),
+        "three": service("b", 8093),
+        "mute": service("b", 8094, logging={"driver": "none"}),
+    }
+    lab.tercet("deploy", "--stack", "many", stack_file(json.dumps({"services": services})))
+    order = [("one", 8091), ("three", 8093), ("two", 8092), ("one", 8091), ("three", 8093)]
+    for count, (_, port) in enumerate(order, 1):
+        wait_until(f"port {port} answers", lambda port=port: fetch("a", port, "/")[0] == 200)
+        fetch("a", port, "/log/turn/1")
+        wait_until("the line is logged", lambda count=count: tercet("logs", "many")[1].count(" turn 0 ") == count)
+        if count == 3:
+            third = now()
+    result = cluster.tercet("logs", "many", exit_codes=(1,))
+    shown = [line.split()[2] for line in result.stdout.splitlines()]
+    check(shown == [name for name, _ in order], f"the lines are in the order of their time: {shown}")
+    check("lines of b are missing: task " in result.stderr, f"the unreadable log is named: {result.stderr}")
+    early = cluster.tercet("logs", "many", "--since", "1h", "--until", third, "--json", exit_codes=(1,)).stdout
+    names = [json.loads(line)["service"] for line in early.splitlines()]
+    check(names == ["many/one", "many/three", "many/two"], f"--until ends the lines: {names}")
+    with cluster.following("logs", "many", "--follow") as output:
+        wait_until("the follower names the unreadable log", lambda: "lines of b are missing: task " in output())
+        # Each batch is most of a file.
+        for batch in range(8):
+            fetch("a", 8091, f"/log/batch{batch}/80")
+            wait_until(f"batch {batch} has come", lambda batch=batch: output().count(f" batch{batch} ") == 80)
+    refused("needs a deployer", "logs", "many", home=add_operator("vera", "viewer"))
+    lab.tercet("remove", "--yes", "many")

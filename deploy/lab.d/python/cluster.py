@@ -3,8 +3,10 @@
 import http.client
 import json
 import os
+import signal
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any
 
 import lab
@@ -64,6 +66,29 @@ def tercet(*arguments: str, zone: str = "c", exit_codes: tuple[int, ...] = (0,))
             f"{result.stdout}{result.stderr}"
         )
     return result
+
+
+@contextmanager
+def following(*arguments: str) -> Iterator[Callable[[], str]]:
+    """Yields a function that returns the command's output so far."""
+    path = lab.DIRECTORY / "followed.log"
+    with path.open("w") as file:
+        command = [lab.SCRIPT, "exec", "c", "tercet", *arguments]
+        process = subprocess.Popen(command, stdout=file, stderr=file, start_new_session=True)
+    try:
+        yield path.read_text
+    finally:
+        os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+
+
+def operator(name: str, *role: str) -> tuple[str, str]:
+    """Returns the options of a command that runs as this new operator."""
+    home = lab.DIRECTORY / "operators" / name
+    if not home.exists():
+        token = json.loads(tercet("operator", "add", name, "--json", "--role", *role).stdout)["token"]
+        tercet("join", token, "--home", str(home))
+    return "--home", str(home)
 
 
 def deploy(parameters: Mapping[str, str], relax_after: str = "5s", exit_code: int = 0) -> str:
