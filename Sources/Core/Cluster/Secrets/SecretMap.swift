@@ -38,11 +38,13 @@ extension SecretMap {
     }
     for service in stack.services {
       let mounts = service.template.secrets ?? []
+      // Looked up only, never iterated.
+      let targets = Dictionary(mounts.map { ($0.target, 1) }, uniquingKeysWith: +)
       for mount in mounts {
         guard provided.contains(mount.id) || self[mount.id]?.content(of: mount.version) != nil else {
           throw .missing(mount.id)
         }
-        guard mount.target.hasPrefix("/"), mounts.count(where: { $0.target == mount.target }) == 1,
+        guard mount.target.hasPrefix("/"), targets[mount.target] == 1,
           (0...0o777).contains(mount.mode),
           [mount.user, mount.group].allSatisfy((0...SecretMount.maximumID).contains)
         else {

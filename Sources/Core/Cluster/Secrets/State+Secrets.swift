@@ -56,6 +56,7 @@ extension State {
   /// A secret that leaves its stack's file is removed, unless something still uses it: then it stays, like one that
   /// an operator created.
   mutating func releaseSecrets(of stack: String, keeping kept: [SecretID] = []) {
+    let kept = Set(kept)
     for secret in secrets.values where secret.stack == stack && !kept.contains(secret.id) {
       let isUsed = !users(of: secret.id).isEmpty
       secrets.update(secret.id) {
@@ -123,7 +124,7 @@ extension State {
       databases.update(specification.name) { $0.specification = specification }
     }
     let level = featureLevel
-    for name in services.using(secret.id) where name.stack != stack {
+    for name in services.using(secret.id, besides: stack) {
       services.update(name) { $0.mount(secret, at: appliedIndex, level: level) }
     }
   }
@@ -140,7 +141,7 @@ extension State {
       $0.0.stack != stack && $0.1.specification.routeOptions?.usedSecrets.contains(secret.id) == true
     }
     if isRouteOption, let error = secrets.routeOptionError(of: secret.id) { throw SecretRefusal(error) }
-    for name in services.using(secret.id) where name.stack != stack {
+    for name in services.using(secret.id, besides: stack) {
       guard var service = services[name]?.specification else { continue }
       service.template.setVersion(secret.version, of: secret.id)
       try secrets.checkTemplates(of: service)

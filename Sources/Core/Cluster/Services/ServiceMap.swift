@@ -16,8 +16,11 @@ extension ServiceMap {
     node?.satisfies(self[name]?.specification.placement.constraints ?? []) == true
   }
 
-  public func using(_ id: SecretID) -> [ServiceName] {
-    filter { $0.1.specification.template.secrets?.contains { $0.id == id } == true }.map(\.0)
+  /// - Parameter stack: its services are left out.
+  public func using(_ id: SecretID, besides stack: String? = nil) -> [ServiceName] {
+    filter { name, service in
+      name.stack != stack && service.specification.template.secrets?.contains { $0.id == id } == true
+    }.map(\.0)
   }
 
   /// The service whose update command the job runs; nil for any other job or service.

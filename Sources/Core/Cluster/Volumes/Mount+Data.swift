@@ -18,8 +18,11 @@ extension Mount {
     if case .volume = kind { return true } else { return isLocalStorage }
   }
 
+  /// Whether it is a volume or a host path, and with `writing` whether the task may write to it.
+  public func isStorage(writing: Bool) -> Bool { kind != .temporary && !(writing && isReadOnly) }
+
   /// The source without repeated or trailing slashes, so that two spellings of a path are equal.
-  var storageName: String {
+  public var storageName: String {
     kind == .bind ? "/" + source.split(separator: "/").joined(separator: "/") : source
   }
 

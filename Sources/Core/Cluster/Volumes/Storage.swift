@@ -168,7 +168,14 @@ extension ServiceState {
   /// During an update, tasks of the previous revision count too.
   func mounts(anyOf names: [String], writing: Bool = false) -> Bool {
     if specification.template.mounts(anyOf: names, writing: writing) { return true }
-    guard let rollout, rollout.isMoving || rollout.isPaused else { return false }
-    return template(of: rollout.from)?.mounts(anyOf: names, writing: writing) == true
+    return replacedTemplate?.mounts(anyOf: names, writing: writing) ?? false
+  }
+
+  /// The templates whose mounts count for `mounts(anyOf:writing:)`.
+  var mountedTemplates: [TaskTemplate] { [specification.template, replacedTemplate].compactMap(\.self) }
+
+  private var replacedTemplate: TaskTemplate? {
+    guard let rollout, rollout.isMoving || rollout.isPaused else { return nil }
+    return template(of: rollout.from)
   }
 }

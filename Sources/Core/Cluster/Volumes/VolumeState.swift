@@ -168,6 +168,6 @@ extension Mount {
 extension TaskTemplate {
   /// Whether a task mounts one of these volumes or host paths.
   public func mounts(anyOf names: [String], writing: Bool = false) -> Bool {
-    mounts.contains { $0.kind != .temporary && !(writing && $0.isReadOnly) && names.contains($0.storageName) }
+    mounts.contains { $0.isStorage(writing: writing) && names.contains($0.storageName) }
   }
 }

@@ -54,7 +54,7 @@ extension Stack {
 
   /// The secrets that it needs and does not define.
   public var externalSecrets: [SecretID] {
-    let own = (secrets ?? []).map(\.id) + certificateFiles
+    let own = Set((secrets ?? []).map(\.id) + certificateFiles)
     return usedSecrets.filter { !own.contains($0) }
   }
 
@@ -63,10 +63,12 @@ extension Stack {
   /// With a version for each mount that names none: the stack's own, or else the cluster's current one.
   public func resolvingSecretVersions(current: (SecretID) -> String?) -> Stack {
     var stack = self
+    // Looked up only, never iterated.
+    let own = Dictionary((secrets ?? []).map { ($0.id, $0.version) }) { first, _ in first }
     for place in services.indices {
       stack.services[place].template.secrets = services[place].template.secrets?.map { mount in
         var mount = mount
-        mount.version = mount.version ?? secrets?.first { $0.id == mount.id }?.version ?? current(mount.id)
+        mount.version = mount.version ?? own[mount.id] ?? current(mount.id)
         return mount
       }
     }

@@ -18,32 +18,39 @@ struct VolumeSharing {
 
   /// One for each such volume that the stack mounts.
   func warnings(for stack: String) -> [String] {
+    let users = usersByVolume
     let written = Set(state.services.values.flatMap(\.specification.template.localVolumes))
     return written.sorted().filter { !state.storage.isMeantToDiffer($0) }.flatMap { source -> [String] in
-      let users = users(of: source)
+      let users = users[source] ?? []
       // The remaining placeholders give each service a volume of its own.
       let groups = source.contains("{") ? users.map { [$0] } : [users]
       return groups.filter { $0.contains { $0.name.stack == stack } }.compactMap { warning(of: source, $0) }
     }
   }
 
-  /// Without those that cannot start at all, which the forecast names anyway.
-  private func users(of source: String) -> [User] {
-    state.services.compactMap { name, deployed in
+  /// Without the services that cannot start at all, which the forecast names anyway.
+  private var usersByVolume: [String: [User]] {
+    var users: [String: [User]] = [:]
+    for (name, deployed) in state.services {
       let service = deployed.specification
-      guard service.template.mounts(anyOf: [source]), !service.isMovable,
-        state.services.updatedService(of: name) == nil,
+      let sources = Set(service.template.mounts.filter { $0.isStorage(writing: false) }.map(\.storageName))
+      guard !sources.isEmpty, !service.isMovable, state.services.updatedService(of: name) == nil,
         state.pins.volumeSplit(of: name) == nil
-      else { return nil }
+      else { continue }
       let fitting = state.nodes.values.filter {
-        $0.description.runsContainers && state.services.fits(name, on: state.nodes[$0.name])
+        $0.description.runsContainers && state.services.fits(name, on: $0)
       }
-      guard !fitting.isEmpty else { return nil }
-      return User(
-        name: name, service: service, writes: service.template.localVolumes.contains(source),
-        followsVolumes: deployed.followsVolumes,
-        nodes: Set(state.pins.pinnedNode(of: name).map { [$0] } ?? fitting.map(\.name)))
+      guard !fitting.isEmpty else { continue }
+      let nodes = Set(state.pins.pinnedNode(of: name).map { [$0] } ?? fitting.map(\.name))
+      let written = Set(service.template.localVolumes)
+      for source in sources {
+        users[source, default: []].append(
+          User(
+            name: name, service: service, writes: written.contains(source),
+            followsVolumes: deployed.followsVolumes, nodes: nodes))
+      }
     }
+    return users
   }
 
   private func warning(of source: String, _ users: [User]) -> String? {

@@ -41,12 +41,19 @@ extension Storage {
       if $0.unusedSince != nil { $0.wasSearched = false }
     }
     let placed = placedTasks
+    // By the version of a task. Looked up only, never iterated.
+    var written: [ServiceRevision: Set<String>] = [:]
     for (name, users) in users where !users.writers.isEmpty {
       for writer in users.writers {
         let writing = (placed[writer] ?? []).filter { task in
-          services[task.service]?.template(of: task.revision)?.volumeNames(for: writer, writing: true)
-            .contains(name) == true
-            && (!task.isDone || localVolumes[name]?.releasedFrom == nil)
+          let version = ServiceRevision(service: task.service, number: task.revision)
+          let names =
+            written[version]
+            ?? Set(
+              services[task.service]?.template(of: task.revision)?.volumeNames(for: writer, writing: true)
+                ?? [])
+          written[version] = names
+          return names.contains(name) && (!task.isDone || localVolumes[name]?.releasedFrom == nil)
         }
         if users.followers.contains(writer) {
           locate(name, ofPinned: writer, tasks: writing)
@@ -58,7 +65,8 @@ extension Storage {
     }
     for name in users.keys { updateEpochs(of: name) }
     // A volume that is planned on a node may pass that on, through another service.
-    while users.count(where: { planHome(of: $0, for: $1, placed) }) > 0 {}
+    var pinned: [ServiceName: String?] = [:]
+    while users.count(where: { planHome(of: $0, for: $1, placed, pinned: &pinned) }) > 0 {}
     trimVolumes()
     // Equal maps that share their storage compare in constant time.
     if localVolumes == before { localVolumes = before }
@@ -67,11 +75,14 @@ extension Storage {
   private var volumeUsers: SortedMap<String, Users> {
     var users = SortedMap<String, Users>()
     for (name, service) in services where service.updatedService == nil {
-      let written = Set(
-        service.volumeNames(for: name, writing: true) + volumesWrittenByTasks(of: name, service))
+      let declared = Set(service.volumeNames(for: name, writing: true))
+      let written = declared.union(volumesWrittenByTasks(of: name, service))
       for volume in written.union(service.volumeNames(for: name)) {
         var known = users[volume] ?? Users()
-        if volumeHomes.follows(name, volume: volume) { known.followers.append(name) }
+        // For a host path, `follows` would look through all mounts of the stack for a writer.
+        let follows =
+          declared.contains(volume) ? service.followsVolumes : volumeHomes.follows(name, volume: volume)
+        if follows { known.followers.append(name) }
         if written.contains(volume) { known.writers.append(name) }
         users[volume] = known
       }
@@ -82,8 +93,10 @@ extension Storage {
   /// A lost or crashed task is replaced by one of its own revision, even if later deploys have withdrawn that.
   private func volumesWrittenByTasks(of name: ServiceName, _ service: ServiceState) -> [String] {
     guard log.level >= .locatesWithdrawnVolumes, service.revisions.count > 1 else { return [] }
-    return tasks.values.filter { $0.service == name && $0.revision != service.revision && !$0.isDone }
-      .flatMap { service.template(of: $0.revision)?.volumeNames(for: name, writing: true) ?? [] }
+    let outdated = tasks.values.filter { $0.service == name && $0.revision != service.revision && !$0.isDone }
+    return Set(outdated.map(\.revision)).sorted().flatMap {
+      service.template(of: $0)?.volumeNames(for: name, writing: true) ?? []
+    }
   }
 
   /// Each service's tasks on known nodes, by slot and then by age. Its update commands and one-off containers follow, in
@@ -132,6 +145,7 @@ extension Storage {
       // Replicas of other services have written to it.
       candidates = (former + volume.slots.values).filter { services.fits(writer, on: nodes[$0]) }
     }
+    guard Set(candidates).count > 1 else { return candidates.first }
     let preferred = former + [pins.pinnedNode(of: writer)].compactMap(\.self)
     return preferred.first(where: candidates.contains) ?? candidates.first
   }
@@ -169,12 +183,18 @@ extension Storage {
   }
 
   /// Plans a new volume on the node of a service that mounts it, if that fits all of them. Returns whether it did.
-  private mutating func planHome(of name: String, for users: Users, _ placed: [ServiceName: [DesiredTask]])
-    -> Bool
-  {
+  ///
+  /// - Parameter pinned: the services' pinned nodes, as far as they are known. Each takes a look at all its volumes.
+  private mutating func planHome(
+    of name: String, for users: Users, _ placed: [ServiceName: [DesiredTask]],
+    pinned: inout [ServiceName: String?]
+  ) -> Bool {
     guard users.hasPinnedWriter, localVolumes[name]?.homes.isEmpty == true else { return false }
     let hosts = users.followers.compactMap { placed[$0]?.last { !$0.isDone }?.node }
-    let candidates = users.followers.compactMap { pins.pinnedNode(of: $0) } + hosts
+    for user in users.followers where pinned.index(forKey: user) == nil {
+      pinned.updateValue(pins.pinnedNode(of: user), forKey: user)
+    }
+    let candidates = users.followers.compactMap { pinned[$0] ?? nil } + hosts
     guard
       let node = candidates.first(where: { node in
         users.followers.allSatisfy { services.fits($0, on: nodes[node]) }
@@ -183,6 +203,8 @@ extension Storage {
       return false
     }
     localVolumes.update(name) { $0.updateHome(on: node) { $0.role = .planned } }
+    // A further volume on a service's pinned node leaves the service there.
+    for user in users.followers where pinned[user] != node { pinned.removeValue(forKey: user) }
     return true
   }
 

@@ -6,13 +6,16 @@ extension Storage {
   /// The searches that have not ended, by the volumes' names.
   public var searches: [VolumeSearch] {
     let hosts = nodes.values.filter(\.description.runsContainers)
-    return localVolumes.values.filter { $0.searchedSince != nil }.map { volume in
-      let users = services.users(of: [volume.name]).filter { services[$0]?.awaitsSearches ?? false }
+    let searched = localVolumes.values.filter { $0.searchedSince != nil }
+    guard !searched.isEmpty else { return [] }
+    let mounts = MountIndex(services)
+    return searched.map { volume in
+      let users = mounts.users(of: volume.name).filter { services[$0]?.awaitsSearches ?? false }
       let candidates = hosts.filter { node in users.allSatisfy { services.fits($0, on: node) } }.map(\.name)
       let asked = hosts.filter { $0.health == .ready || !volume.wasSearched && candidates.contains($0.name) }
       return VolumeSearch(
         source: volume.name, candidates: candidates, nodes: asked.map(\.name),
-        isWritten: isBeingShared(volume.name) || !services.users(of: [volume.name], writing: true).isEmpty,
+        isWritten: isBeingShared(volume.name) || !mounts.writers(of: volume.name).isEmpty,
         isRepeated: volume.wasSearched)
     }
   }
@@ -89,32 +92,40 @@ extension Storage {
   ///
   /// - Parameter stack: the stack that the entry has deployed or scaled, if any.
   mutating func recordSearches(beginningFor stack: String?) {
-    for volume in localVolumes.values where volume.searchedSince != nil && !needsSearch(volume.name) {
+    let searched = localVolumes.values.filter { $0.searchedSince != nil }
+    guard stack != nil || !searched.isEmpty else { return }
+    let mounts = MountIndex(services)
+    for volume in searched where !needsSearch(volume.name, mounts) {
       localVolumes.update(volume.name) { $0.searchedSince = nil }
     }
     guard let stack else { return }
     let own = services.filter { $0.0.stack == stack }.flatMap(\.1.specification.template.mounts)
     let named = own.filter { $0.kind != .bind && $0.isLocalStorage && !$0.source.contains("{") }
-    for name in Set(named.map(\.source)).sorted() where needsSearch(name) {
+    for name in Set(named.map(\.source)).sorted() where needsSearch(name, mounts) {
       var volume = localVolumes[name] ?? LocalVolume(name: name)
       volume.searchedSince = log.index
       localVolumes[name] = volume
     }
   }
 
-  private func needsSearch(_ name: String) -> Bool {
+  private func needsSearch(_ name: String, _ mounts: MountIndex) -> Bool {
     guard localVolumes[name]?.isUnplaced ?? true, !isMeantToDiffer(name) else { return false }
     // A shared volume must not begin empty, whichever services use it. Its fill is not held up by further deploys.
     if isBeingShared(name) {
-      return sharedVolumes[name]?.fill?.attempt == nil && !services.users(of: [name]).isEmpty
+      return sharedVolumes[name]?.fill?.attempt == nil && !mounts.users(of: name).isEmpty
     }
     // A restore brings the data, and sets aside whatever it finds.
     if let declared = volumes.backedUp(source: name), declared.awaitsRestore { return false }
-    let users = services.users(of: [name]).filter { services.updatedService(of: $0) == nil }
+    let users = mounts.users(of: name).filter { services.updatedService(of: $0) == nil }
     let followers = users.filter { services[$0]?.awaitsSearches ?? false }
     // Any other writer is meant to have data on each node.
-    guard !followers.isEmpty, users.allSatisfy({ followers.contains($0) || !writes($0, to: name) }),
-      followers.allSatisfy({ volumeHomes.usersKeptApart(from: $0, volume: name).isEmpty })
+    let writers = mounts.writers(of: name)
+    guard !followers.isEmpty, users.allSatisfy({ followers.contains($0) || !writers.contains($0) }) else {
+      return false
+    }
+    // Users that fit one node are not kept apart, which is far cheaper to find out.
+    let fitOneNode = nodes.values.contains { node in users.allSatisfy { services.fits($0, on: node) } }
+    guard fitOneNode || followers.allSatisfy({ volumeHomes.usersKeptApart(from: $0, volume: name).isEmpty })
     else { return false }
     return !tasks.values.contains { task in
       guard followers.contains(task.service),
@@ -122,10 +133,6 @@ extension Storage {
       else { return false }
       return template.mounts(anyOf: [name])
     }
-  }
-
-  private func writes(_ service: ServiceName, to name: String) -> Bool {
-    services[service]?.mounts(anyOf: [name], writing: true) ?? false
   }
 
   /// A result counts only for the search that it answers.

@@ -32,7 +32,9 @@ struct VolumeHomes: VolumePins {
   }
 
   func homeNodes(ofVolume name: String, for user: ServiceName) -> [String] {
-    guard let volume = localVolumes[name], follows(user, volume: name) else { return [] }
+    guard let volume = localVolumes[name], !volume.homes.isEmpty, follows(user, volume: name) else {
+      return []
+    }
     let homes = volume.homes.filter { $0.role != .spread }.map(\.node)
     if let own = volume.slots[.init(service: user)], homes.contains(own) { return [own] }
     let fitting = homes.filter { services.fits(user, on: nodes[$0]) }
