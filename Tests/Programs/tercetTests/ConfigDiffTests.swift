@@ -1,3 +1,4 @@
+import FakeManager
 import Foundation
 import TestTraits
 import Testing
@@ -34,6 +35,30 @@ struct ConfigDiffTests {
     let old = Self.numbers(1...5_000)
     #expect(Self.diff(old, "0\n" + old + "0\n").count == 1 + 5_000 + 5_002)
     #expect(Self.diff(old, old.replacing("\n2500\n", with: "\n")).count == 8)
+  }
+
+  @Test(
+    "a config that takes the place of another is compared with it",
+    arguments: [
+      ("web", "[{source: NAME, target: /page}]"), ("web", "[NAME]"),
+      ("www", "[{source: NAME, target: /page}]"),
+    ])
+  func renamed(service: String, configs: String) async throws {
+    try await Operator.withManager(await .withTwoStacks()) { ana async throws in
+      let file = "\(ana.home)/stack.yml"
+      func write(_ name: String, for service: String) throws {
+        try "\(name)\n".write(toFile: "\(ana.home)/page", atomically: false, encoding: .utf8)
+        try
+          "name: site\nservices: {\(service): {image: i, configs: \(configs)}}\nconfigs: {NAME: {file: page}}"
+          .replacing("NAME", with: name).write(toFile: file, atomically: false, encoding: .utf8)
+      }
+      try write("v1", for: "web")
+      try #require(try await ana.tercet("deploy", file, "--detach").code == 0)
+      try write("v2", for: service)
+      let plan = try await ana.tercet("plan", file, "--diff")
+      let diff = "+ config site_v2\n    --- site_v1\n    +++ site_v2\n    @@ -1,1 +1,1 @@\n    -v1\n    +v2\n"
+      #expect(plan.code == 2 && plan.output.contains(diff), "\(plan)")
+    }
   }
 
   @Test("a plan shows a config's content only with --diff, and escapes it")

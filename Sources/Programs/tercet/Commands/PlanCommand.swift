@@ -54,7 +54,7 @@ struct PlanCommand: ClusterCommand {
     var plan = Plan(
       from: deployed, to: secrets.resolved, inserted: contents.insertedValues, globalTasks: globalTasks)
     plan.changes += secrets.changes
-    if diff { try await plan.addDiffs(to: desired, client) }
+    if diff { try await plan.addDiffs(from: deployed, to: desired, client) }
     let forecast = try await client.forecast(locatingVolumesOf: secrets.planned)
     let mounts = try await MountCheck(of: forecast, inStack: stack.name, client)
     for warning in mounts.warnings { StandardError.warn(.nodeNotReady, warning) }
