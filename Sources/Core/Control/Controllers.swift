@@ -86,6 +86,8 @@ public struct Controllers: Hashable, Sendable {
 struct ControllerPass {
   var intents: [Intent] = []
   var problems: [Problem] = []
+  /// The causes of the problems with the code `taskUnplaceable` that the scheduler has found.
+  var unplaceable: [Unplaceable] = []
   var nextPass: Instant
   var checksAssertions = false
   var failedAssertion: String?
@@ -107,6 +109,10 @@ struct ControllerPass {
   mutating func note(_ code: ProblemCode, _ message: FailureText, subject: String? = nil, node: String? = nil)
   {
     problems.append(Problem(code, message, subject: subject, node: node))
+  }
+  mutating func note(_ failure: Unplaceable) {
+    unplaceable.append(failure)
+    note(.taskUnplaceable, "\(failure)", subject: "\(failure.service)")
   }
   mutating func wait(until instant: Instant) { nextPass = min(nextPass, instant) }
 }

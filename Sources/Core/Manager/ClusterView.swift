@@ -27,6 +27,8 @@ public struct ClusterView: Sendable {
   public var isBalancing = false
   /// The view is a worker's, and shows only a part of the state.
   public var isWorker = false
+  /// The size limit of one entry of the log. A worker proposes none.
+  public var maximumCommandBytes = Int.max
   /// This manager's wall clock, milliseconds since 1970.
   public var wallClockMilliseconds: Int64
 

@@ -158,6 +158,7 @@ extension Manager {
     view.awaitsUpgrade = hasCaughtUp && !state.isOperable
     view.cacheAges = reconciler.caches.ages(at: now)
     view.isBalancing = reconciler.isBalancing
+    view.maximumCommandBytes = configuration.raft.maximumCommandBytes
     return view
   }
 

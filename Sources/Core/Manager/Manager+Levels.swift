@@ -139,14 +139,6 @@ extension Manager {
     return reasons.isEmpty ? nil : reasons.joined(separator: "; ")
   }
 
-  /// Why the feature level does not allow an intent yet; nil if it does. Below the minimum every intent waits.
-  func diagnosticForLevel(_ intent: Intent) -> String? {
-    guard intent.understoodFrom > max(state.featureLevel, .minimum) else { return nil }
-    return
-      "\(intent.summary): not before all managers are heard and understand feature level "
-      + "\(intent.understoodFrom.rawValue); `tercet status` shows which managers it waits for"
-  }
-
   /// Why this program cannot handle an entry or a state of that level; nil if it can.
   func diagnostic(aboutLevel level: FeatureLevel) -> String? {
     guard level > configuration.featureLevel else { return nil }

@@ -24,7 +24,7 @@ extension Manager {
 
   /// Why an intent is not proposed.
   private mutating func refusal(of intent: Intent, at now: Instant) -> String? {
-    if let diagnostic = diagnosticForLevel(intent) { return diagnostic }
+    if let diagnostic = ProposalLimits.refusal(of: intent, at: state.featureLevel) { return diagnostic }
     return switch intent {
     case .managers(let change): refusal(of: change, at: now)
     case .access(.redeem(let redemption)): refusal(of: redemption, at: now)
@@ -64,7 +64,7 @@ extension Manager {
   private mutating func take(
     _ submission: Submission, command: [UInt8], at now: Instant, into effects: inout [Effect]
   ) {
-    if let diagnostic = diagnostic(ofBytes: command.count) {
+    if let diagnostic = diagnostic(of: submission.intent, bytes: command.count) {
       refuse(submission.token, diagnostic, into: &effects)
       return
     }
@@ -73,9 +73,8 @@ extension Manager {
   }
 
   /// Why a command of that size is not taken.
-  private func diagnostic(ofBytes bytes: Int) -> String? {
-    let limit = configuration.raft.maximumCommandBytes
-    return bytes <= limit ? nil : "it takes \(bytes) bytes; an intent has at most \(limit)"
+  private func diagnostic(of intent: Intent, bytes: Int) -> String? {
+    ProposalLimits.refusal(of: intent, bytes: bytes, limit: configuration.raft.maximumCommandBytes)
   }
 
   private func refuse(_ token: UInt64, _ reason: String, into effects: inout [Effect]) {
@@ -109,7 +108,7 @@ extension Manager {
       proposal.isShared = true
       let command = proposal.encoded()
       // Only a single request can be this large; batches stay far below the limit.
-      if let diagnostic = diagnostic(ofBytes: command.count) {
+      if let diagnostic = diagnostic(of: proposal.intent, bytes: command.count) {
         for waiter in entry.waiters { refuse(waiter.token, diagnostic, into: &effects) }
       } else {
         clients.requests.addPurges(request, for: entry.waiters, command: command, at: now)

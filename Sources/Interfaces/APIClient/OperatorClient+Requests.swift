@@ -65,19 +65,23 @@ extension OperatorClient {
 
   /// The placement forecast for a stack.
   ///
-  /// - Parameter located: by new volume, the node that has its data.
-  public func forecast(for stack: Stack, located: [String: String] = [:]) async throws(ClientError)
-    -> PlacementForecast
+  /// - Parameters:
+  ///   - located: by new volume, the node that has its data.
+  ///   - checksRepositories: whether the manager tries changed backup passphrases, which may take seconds.
+  public func forecast(for stack: Stack, located: [String: String] = [:], checksRepositories: Bool = false)
+    async throws(ClientError) -> PlacementForecast
   {
     let pairs = located.map { "\($0):\($1)" }.sorted().joined(separator: ",")
-    var question = Question(
-      "/v1/plan" + (pairs.isEmpty ? "" : "?located=\(pairs)"), body: ByteBuffer(string: JSON.text(stack)))
+    let query = Self.query([
+      ("located", pairs.isEmpty ? nil : pairs), ("repositories", checksRepositories ? "1" : nil),
+    ])
+    var question = Question("/v1/plan" + query, body: ByteBuffer(string: JSON.text(stack)))
     question.isReadOnly = true
     do throws(ClientError) {
       return try await document(PlacementForecast.self, question)
     } catch {
       if case .rejected(.tooLarge, let message) = error {
-        return PlacementForecast(refusal: message, unplaceable: [], zoneLoss: [])
+        return PlacementForecast(refusal: message)
       }
       throw error
     }

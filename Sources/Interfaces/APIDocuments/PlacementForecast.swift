@@ -23,8 +23,14 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var sharedVolumes: [Sharing]?
   /// The local volumes that stop a service in `zoneLoss`, and could have `x-shared`; sorted. Missing if there are none.
   public var shareableVolumes: [String]?
+  /// The deployed services, as `stack/service`, that would begin an update; sorted. Missing if there are none.
+  public var updates: [String]?
+  /// The jobs that would get a run, as `stack/service`; sorted. Missing if there are none.
+  public var runs: [String]?
+  /// Sorted by service; missing if there is none.
+  public var downtime: [Downtime]?
 
-  package init(refusal: String? = nil, unplaceable: [Finding], zoneLoss: [ZoneLoss]) {
+  package init(refusal: String? = nil, unplaceable: [Finding] = [], zoneLoss: [ZoneLoss] = []) {
     self.refusal = refusal
     self.unplaceable = unplaceable
     self.zoneLoss = zoneLoss
@@ -48,6 +54,22 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
     package init(kind: Kind, name: String, reason: String) {
       self.kind = kind
       self.name = name
+      self.reason = reason
+    }
+  }
+
+  /// An interruption that the deploy would cause.
+  public struct Downtime: Hashable, Codable, Sendable {
+    /// `stack/service`.
+    public var service: String
+    /// The published port that is down although a task serves; missing if all tasks stop.
+    public var port: Int?
+    /// With the remedy, if there is one.
+    public var reason: String
+
+    package init(service: String, port: Int?, reason: String) {
+      self.service = service
+      self.port = port
       self.reason = reason
     }
   }

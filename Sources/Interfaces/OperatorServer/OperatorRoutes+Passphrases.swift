@@ -6,7 +6,9 @@ import ServerSupport
 extension OperatorRoutes {
   /// Refuses an intent that would leave a database or a volume with a passphrase that does not open its repository. It
   /// judges the resulting state, so it covers a value in the stack file and a secret's new content alike.
-  func checkPassphrases(of intent: Intent) async throws {
+  func checkPassphrases(of intent: Intent, by caller: Caller) async throws {
+    // A plain deployer cannot change a backup, and must not make this node contact a repository.
+    guard let grant = caller.grant, grant.role == .admin || grant.isPrivileged else { return }
     guard intent.mayChangePassphrase(in: await gateway.view().state) else { return }
     try await gateway.barrier()
     let before = await gateway.view().state

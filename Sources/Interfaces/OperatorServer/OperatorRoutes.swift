@@ -90,27 +90,23 @@ struct OperatorRoutes {
     if readsState, let answer = state.requests[request.requestID] {
       return IntentReply(Applied(index: answer.index, outcome: answer.outcome, isRepeated: true))
     }
-    if case .deploy(let stack) = intent, let reason = stack.unreadCommand ?? stack.unreadRoute {
-      return refuse(reason)
+    let review: RouteReview
+    switch try IntentAdmission(of: intent, by: caller, in: view) {
+    case .refused(let reason): return refuse(reason)
+    case .admitted(let result): review = result
     }
-    try caller.authorize(intent, in: state)
     if let cancelled, let reason = state.refusal(toCancel: cancelled) {
       return refuse(reason)
     }
-    let review = RouteReview(of: intent, origin: caller.origin, in: view)
-    if let reason = review.refusal { return refuse(reason) }
     if !request.prunes, let opening = review.unrequestedOpening {
       return refuse("\(opening); if that is intended, pass --prune")
     }
     if case .storeAuthority(let key) = request.intent { _ = try authority(key: key) }
-    // A plain deployer cannot change a backup, and must not make this node contact a repository.
-    if !isDeployer || caller.grant?.isPrivileged == true { try await checkPassphrases(of: intent) }
+    try await checkPassphrases(of: intent, by: caller)
     let ending = await endingBackups(of: intent)
     var reply = IntentReply(
-      try await gateway.submit(
-        intent.keyingBuilds(in: state).addingVolumeSecrets().droppingDefaults(unknownTo: state),
-        request: request.requestID,
-        origin: caller.origin))
+      try await gateway.submit(intent.completed(in: state), request: request.requestID, origin: caller.origin)
+    )
     var warnings = (review.openingWarnings + review.warnings + ending.map(\.warning)).map(\.text)
     if case .deploy(let stack) = intent { warnings += state.services.undoneScales(by: stack).map(\.text) }
     if reply.outcome != .refused, !warnings.isEmpty { reply.warnings = warnings }
@@ -195,54 +191,6 @@ struct OperatorRoutes {
     return .json(stack.withoutBackupSecrets)
   }
 
-  /// Read-only. It is a POST because a stack is too large for a query string.
-  @Sendable private func postPlan(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    var stack = try await body(Stack.self, of: request)
-    try context.require(stack: stack.name)
-    try await gateway.barrier()
-    let reader = await reader()
-    // Clients may send placeholders for a backup's secrets, which is no change of the backup.
-    for (place, database) in stack.databases.enumerated() {
-      guard let deployed = reader.state.databases[database.name], deployed.stack == stack.name else {
-        continue
-      }
-      var masked = deployed.specification
-      masked.replaceSecretsByPlaceholders()
-      if masked.backup == database.backup { stack.databases[place].backup = deployed.specification.backup }
-      if masked.roles == database.roles { stack.databases[place].roles = deployed.specification.roles }
-    }
-    for (place, volume) in (stack.volumes ?? []).enumerated() {
-      guard let deployed = reader.state.volumes["\(stack.name)/\(volume.name)"]?.specification else {
-        continue
-      }
-      var masked = deployed
-      masked.replaceSecretsByPlaceholders()
-      if masked.backup == volume.backup { stack.volumes?[place].backup = deployed.backup }
-    }
-    try context.requireCaller().authorize(.deploy(stack), in: reader.state)
-    let review = RouteReview(of: .deploy(stack), origin: "plan", in: reader.view)
-    if let reason = review.refusal {
-      return .json(PlacementForecast(refusal: reason, unplaceable: [], zoneLoss: []))
-    }
-    var located: [String: String] = [:]
-    for pair in request.parameter("located")?.split(separator: ",") ?? [] {
-      let parts = pair.split(separator: ":").map(String.init)
-      guard parts.count == 2, reader.state.nodes.has(parts[1]) else {
-        throw APIFailure(.badRequest, .badRequest, "located is a list of VOLUME:NODE, with known nodes")
-      }
-      located[parts[0]] = parts[1]
-    }
-    var forecast = reader.forecast(for: stack, located: located)
-    forecast.opening = review.unrequestedOpening
-    let opening = forecast.opening.map {
-      [DeployWarning(.refusalAhead, "\($0); a deploy needs --prune for that")]
-    }
-    if case let warnings = (opening ?? []) + review.faults + review.warnings, !warnings.isEmpty {
-      forecast.routeWarnings = warnings.map(\.text)
-    }
-    return .json(forecast)
-  }
-
   @Sendable private func getHistory(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let after = try request.number("after", as: UInt64.self) ?? 0
     guard request.flag("follow") else { return .json(await confirmedReader().history(after: after)) }
@@ -285,29 +233,5 @@ extension Request {
 
   func flag(_ name: String) -> Bool {
     ["1", "true"].contains(parameter(name))
-  }
-}
-
-extension Stack {
-  /// An earlier client sends the label without the routes, which would take the site offline.
-  fileprivate var unreadRoute: String? {
-    let label = ServiceLabel.route.rawValue
-    let service = services.first { $0.routes.isEmpty && $0.labels[label]?.contains(":") == true }
-    return service.map {
-      "service \($0.name.prefix(63)): this client does not know `\(label)`; upgrade `tercet`"
-    }
-  }
-
-  /// An earlier client sends the label of an update command without the command. The new version would start without
-  /// its migration.
-  fileprivate var unreadCommand: String? {
-    for service in services where service.updateCommands == nil {
-      for stage in UpdateCommands.Stage.allCases
-      where service.labels[stage.label]?.allSatisfy(\.isWhitespace) == false {
-        return
-          "service \(service.name.prefix(63)): this client does not know `\(stage.label)`; upgrade `tercet`"
-      }
-    }
-    return nil
   }
 }

@@ -278,6 +278,25 @@ struct RequestTests {
       ])
   }
 
+  @Test("a manager's view foresees that a deploy is too large for an entry", arguments: [20, 22])
+  func largeDeploy(variables: Int) {
+    var subject = Subject.leading()
+    var service = Service(name: "web", template: TaskTemplate(image: "web:1"))
+    service.template.environment = (0..<variables).map {
+      Setting("V\($0)", String(repeating: "x", count: 100_000))
+    }
+    let stack = Stack(name: "shop", services: [service])
+    let foreseen = subject.manager.view(at: subject.now).refusal(toPropose: stack, origin: "operator/ana")
+    let request = RequestID(high: .max, low: .max)
+    subject.step(.submit([.init(token: 1, request: request, origin: "operator/ana", intent: .deploy(stack))]))
+    guard case .applied(let applied)? = subject.answers[1] else {
+      Issue.record("the deploy has no answer")
+      return
+    }
+    #expect(applied.outcome.refusalText == foreseen)
+    #expect((foreseen ?? "").contains("a deploy may have at most 2097152") == (variables == 22))
+  }
+
   @Test("a purge that with its own identity is too large for an entry is refused, and the largest is taken")
   func largest() {
     var subject = Subject.leading()

@@ -166,35 +166,6 @@ struct PlanTests {
     #expect(Self.plan([Self.service()], [Self.service { $0.mode = .replicated(9) }]).changes[0].effect == nil)
   }
 
-  @Test("downtime is announced when all tasks stop before a new one is ready")
-  func downtime() {
-    func downtime(nodes: Int? = nil, _ change: (inout Service) -> Void) -> String? {
-      var before = Service(name: "web", template: TaskTemplate(image: "web:1"))
-      change(&before)
-      var after = before
-      after.template.image = "web:2"
-      #expect(before.downtime(replacing: before, onNodes: nodes) == nil)
-      return after.downtime(replacing: before, onNodes: nodes)
-    }
-    #expect(downtime { _ in }?.contains("start-first") == true)
-    #expect(downtime { $0.update.order = .startFirst } == nil)
-    #expect(downtime { $0.mode = .replicated(2) } == nil)
-    #expect(downtime { $0.mode = .replicated(0) } == nil)
-    #expect(
-      downtime {
-        $0.mode = .replicated(2)
-        $0.update.parallelism = 2
-      }?.contains("parallelism") == true)
-    #expect(downtime(nodes: 1) { $0.mode = .global } != nil)
-    #expect(downtime(nodes: 2) { $0.mode = .global } == nil)
-    let onHost = downtime {
-      $0.update.order = .startFirst
-      $0.template.ports = [.init(target: 80, published: 80)]
-      $0.template.ports[0].mode = .host
-    }
-    #expect(onHost?.contains("mode: host") == true)
-  }
-
   @Test("an unchanged stack is an empty plan")
   func unchanged() {
     #expect(Self.plan([Self.service()], [Self.service()]).isEmpty)

@@ -128,6 +128,11 @@ public struct ServiceState: Hashable, Sendable {
     place(of: revision).map { revisions[$0].template.ports } ?? []
   }
 
+  /// The port at which a revision's tasks take the traffic of a balanced port; nil if they take none.
+  public func port(behind published: Port, of revision: UInt64) -> Port? {
+    ports(of: revision).first(where: published.isSameListener)
+  }
+
   func keeps(_ revision: UInt64) -> Bool { place(of: revision) != nil }
 
   private func place(of revision: UInt64) -> Int? {

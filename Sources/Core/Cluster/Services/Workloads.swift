@@ -16,9 +16,7 @@ public struct Workloads {
       return
     }
     let isRetry = log.level >= .retriesRollouts && state.rollout?.isPaused == true
-    let changed =
-      isRetry || state.specification.template != service.template
-      || service.routes.changesPorts(of: state.specification.routes)
+    let changed = isRetry || service.replacesTasks(of: state.specification)
     state.specification = service.keepingRestarts(of: state.specification)
     state.isLeaving = false
     if changed {
@@ -73,5 +71,12 @@ public struct Workloads {
       guard !unused.isEmpty else { continue }
       services.update(name) { service in service.revisions.removeAll { unused.contains($0.number) } }
     }
+  }
+}
+
+extension Service {
+  /// Whether its deploy begins an update of the deployed service.
+  public func replacesTasks(of deployed: Service) -> Bool {
+    template != deployed.template || routes.changesPorts(of: deployed.routes)
   }
 }

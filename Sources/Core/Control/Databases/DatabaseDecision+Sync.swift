@@ -27,7 +27,7 @@ extension DatabaseDecision {
 
   /// A paused database does not fail over, but its commits do not wait for a lost secondary for ever.
   private mutating func keepPausedPrimary(_ pair: Pair) -> Ruling? {
-    guard database.isPaused else { return nil }
+    guard database.obstacle(toLosing: .primary) == .paused else { return nil }
     return hasWaitedForSecondary(pair) ? goOnAlone(pair) : .wait
   }
 

@@ -96,7 +96,7 @@ struct JobPlan {
     }
     if let reason = predecessor(of: run, &pass) { return wait(reason, &pass) }
     preferHolder(for: run, &scheduler)
-    let (assignments, obstacle) = firstTasks(of: run, &scheduler)
+    let (assignments, obstacle) = firstTasks(onlyOnNewNodes: run.trigger == .newNode, &scheduler)
     guard !assignments.isEmpty else {
       return wait(obstacle ?? "no available node fits its constraints", &pass)
     }
@@ -124,13 +124,16 @@ struct JobPlan {
     return .stopping(run: nil)
   }
 
-  private func firstTasks(of run: JobRun, _ scheduler: inout Scheduler) -> (
-    [Assignment], obstacle: JobRun.Reason?
+  /// The tasks with which a run begins.
+  func firstTasks(onlyOnNewNodes: Bool, _ scheduler: inout Scheduler) -> (
+    assignments: [Assignment], obstacle: JobRun.Reason?
   ) {
     if case .replicated(let count) = service.specification.mode {
-      return place(slots: Array(1...max(1, count)), revision: service.revision, &scheduler)
+      let (assignments, obstacle) = place(
+        slots: Array(1...max(1, count)), revision: service.revision, &scheduler)
+      return (assignments, obstacle)
     }
-    let nodes = run.trigger == .newNode ? newNodes : input.state.eligibleNodes(for: service.specification)
+    let nodes = onlyOnNewNodes ? newNodes : input.state.eligibleNodes(for: service.specification)
     return (nodes.compactMap { place(on: $0, revision: service.revision, &scheduler) }, nil)
   }
 

@@ -179,7 +179,7 @@ extension ServicePlan {
       }
       waiting.insert(place.tasks[0].task.node)
     }
-    if chosen.isEmpty, let problem { pass.note(.taskUnplaceable, "\(problem)", subject: "\(name)") }
+    if chosen.isEmpty, let problem { pass.note(problem) }
     return chosen
   }
 

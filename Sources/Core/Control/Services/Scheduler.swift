@@ -39,8 +39,6 @@ struct Scheduler {
   private var added = SortedMap<String, Int>()
   /// The state in which this pass's assignments have placed their shared volumes; nil while there is none.
   private var assumed: State?
-  /// A zone that a forecast takes for lost.
-  var excludedZone: String?
   /// The next task is the second copy of a failed one: see `hasMemory(forSecond:on:)`.
   var countsMemoryLimits = false
   /// The drained nodes that `placeReturning` may use.
@@ -189,7 +187,6 @@ struct Scheduler {
   /// The obstacles that also apply to a task that has its address already.
   func misfit(of name: ServiceName, _ service: ServiceState, revision: UInt64, on node: Node) -> String? {
     if !holdsData(of: name, revision: revision, on: node.name) { return "does not hold its data" }
-    if node.zone == excludedZone { return "is lost" }
     if node.health == .lost || input.silence(of: node.name) >= settings.nodeLostAfter { return "is lost" }
     if node.availability == .drained, !returnNodes.contains(node.name) { return "is drained" }
     if input.reportsEngineFailure(node.name) { return "has no container engine that answers" }

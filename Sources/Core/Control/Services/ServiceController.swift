@@ -102,9 +102,7 @@ struct ServicePlan: ~Copyable {
       if let shortage = scheduler.addressShortage(on: fixed)
         ?? scheduler.takenPort(of: name, service, on: fixed)
       {
-        pass.note(
-          .taskUnplaceable, "\(Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]))",
-          subject: "\(name)")
+        pass.note(Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]))
         return false
       }
       scheduler.count(name, on: fixed)
@@ -122,7 +120,7 @@ struct ServicePlan: ~Copyable {
         add.append(Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
         return true
       }
-      pass.note(.taskUnplaceable, "\(unplaceable)", subject: "\(name)")
+      pass.note(unplaceable)
       return false
     }
   }

@@ -42,9 +42,7 @@ struct BalancingPlanner: Equatable, Sendable {
 
   private func publishedFrontends(of name: ServiceName, _ service: ServiceState) -> [Balancing.Frontend] {
     service.specification.template.ports.filter(\.isProxied).map { port in
-      let own = servers(of: name, at: port) { revision in
-        service.ports(of: revision).first { $0.published == port.published && $0.transport == port.transport }
-      }
+      let own = servers(of: name, at: port) { service.port(behind: port, of: $0) }
       var frontend = Balancing.Frontend(
         name: "\(name.stack)_\(name.service)_\(port.published)", port: port.published, servers: own,
         elsewhere: port.address == nil ? balancersElsewhere(port: port.published) : [])

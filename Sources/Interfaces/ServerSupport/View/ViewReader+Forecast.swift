@@ -5,27 +5,37 @@ import Manager
 import Timing
 
 extension ViewReader {
-  /// `POST /v1/plan`: deploys the stack on a copy of the state and asks the scheduler.
+  /// `POST /v1/plan`: deploys the stack on a copy of the state, and runs the controllers on that copy.
   ///
-  /// - Parameter located: by new volume, the node on which the client has found its data.
-  package func forecast(for stack: Stack, located: [String: String] = [:]) -> PlacementForecast {
+  /// - Parameters:
+  ///   - located: by new volume, the node on which the client has found its data.
+  ///   - origin: the operator who would deploy.
+  package func forecast(for stack: Stack, located: [String: String] = [:], origin: String = "plan")
+    -> PlacementForecast
+  {
+    if let reason = view.refusal(toPropose: stack.withoutPlaceholders, origin: origin) {
+      return PlacementForecast(refusal: reason)
+    }
     var trial = state
-    let proposal = Proposal(request: nil, origin: "plan", wallClockMilliseconds: 0, intent: .deploy(stack))
+    let proposal = Proposal(
+      request: nil, origin: origin, wallClockMilliseconds: view.wallClockMilliseconds,
+      intent: .deploy(stack.fillingPlaceholders))
     if let reason = trial.apply(proposal, at: trial.appliedIndex + 1).outcome.refusalText {
-      return PlacementForecast(refusal: reason, unplaceable: [], zoneLoss: [])
+      return PlacementForecast(refusal: reason)
     }
-    let searches = trial.storage.searches.filter { search in
-      stack.services.contains { $0.template.mounts(anyOf: [search.source]) }
-    }
+    let sources = Set(stack.services.flatMap(\.template.mounts).map(\.source))
+    let searches = trial.storage.searches.filter { sources.contains($0.source) }
     trial.assumeSearchesEnded(located: located)
-    if let reason = trial.splitRefusal(ofStack: stack.name) {
-      return PlacementForecast(refusal: reason.description, unplaceable: [], zoneLoss: [])
+    if !located.isEmpty, let reason = trial.splitRefusal(ofStack: stack.name) {
+      return PlacementForecast(refusal: reason.description)
     }
+    let deployed = trial
     let sharing = trial.sharedVolumes(concerning: stack.name).filter { !$0.isDeleted }.map {
       self.sharing(of: $0, in: trial)
     }
     trial.assumeVolumesFilled()
-    let forecast = Forecast(stack: stack.name, in: trial)
+    let forecast = Forecast(
+      stack: stack.name, in: trial, after: state, reports: state.nodes.keys.compactMap(freshReport))
     let services = forecast.shortfalls.map {
       PlacementForecast.Finding(kind: .service, name: $0.service.service, reason: $0.reason)
     }
@@ -44,6 +54,8 @@ extension ViewReader {
       zoneLoss: Set(state.nodes.values.map(\.zone)).sorted().map { zone in
         loss(of: zone, for: stack, forecast: forecast, in: trial)
       })
+    addWork(of: deployed, to: &result)
+    if !forecast.downtimes.isEmpty { result.downtime = forecast.downtimes.map { describe($0, in: deployed) } }
     if !sharing.isEmpty { result.sharedVolumes = sharing.sorted { $0.name < $1.name } }
     let shareable = shareableVolumes(of: stack, in: trial)
     if !shareable.isEmpty { result.shareableVolumes = shareable }
@@ -53,6 +65,18 @@ extension ViewReader {
     let warnings = volumeWarnings(for: stack, in: trial).map(\.text)
     if !warnings.isEmpty { result.volumeWarnings = warnings }
     return result
+  }
+
+  /// Adds the updates and the runs that the deploy has begun.
+  private func addWork(of deployed: State, to forecast: inout PlacementForecast) {
+    let updates = deployed.services.filter { name, service in
+      !service.isJob && service.revision == deployed.appliedIndex && state.services.has(name)
+    }
+    if !updates.isEmpty { forecast.updates = updates.map(\.0.description) }
+    let runs = deployed.jobs.filter { name, job in
+      job.runs.last?.number ?? 0 > state.jobs[name]?.runs.last?.number ?? 0
+    }
+    if !runs.isEmpty { forecast.runs = runs.map(\.0.description) }
   }
 
   private func volumeWarnings(for stack: Stack, in trial: State) -> [DeployWarning] {
@@ -108,31 +132,56 @@ extension ViewReader {
       let volumes = service.specification.template.sharedSources.compactMap { trial.sharedVolumes[$0] }
       let lost = volumes.first { volume in
         guard let database = trial.databases[volume.specification.database] else { return false }
-        return outage(of: database.specification, without: zone, keepsQuorum: keepsQuorum) != nil
+        return outage(of: database, without: zone, keepsQuorum: keepsQuorum) != nil
       }
       guard let lost, !loss.stops.contains(where: { $0.name == name.service }) else { continue }
       loss.restarts.removeAll { $0 == name.service }
       let reason = "its volume \(lost.source) stops with database \(lost.specification.database)"
       loss.stops.append(.init(kind: .service, name: name.service, reason: reason))
     }
-    for database in stack.databases {
+    for (name, database) in trial.databases where database.stack == stack.name {
       if let reason = outage(of: database, without: zone, keepsQuorum: keepsQuorum) {
-        loss.stops.append(.init(kind: .database, name: database.name, reason: reason))
+        loss.stops.append(.init(kind: .database, name: name, reason: reason))
       }
     }
     return loss
   }
 
-  private func outage(of database: DatabaseSpecification, without zone: String, keepsQuorum: Bool) -> String?
-  {
-    guard database.zones.contains(zone), runsDatabases(zone) else { return nil }
-    guard database.zones.contains(where: { $0 != zone && runsDatabases($0) }) else {
-      return "it has no copy in another available zone"
-    }
-    return keepsQuorum ? nil : "the remaining managers have no quorum to continue with one copy"
+  /// It assumes that the database has a copy in sync wherever it can have one.
+  private func outage(of database: Database, without zone: String, keepsQuorum: Bool) -> String? {
+    let zones = database.specification.zones.filter(runsDatabases)
+    guard zones.contains(zone) else { return nil }
+    guard zones.contains(where: { $0 != zone }) else { return "it has no copy in another available zone" }
+    guard keepsQuorum else { return "the remaining managers have no quorum to continue with one copy" }
+    let primaryZone = database.primary.flatMap { state.nodes[$0]?.zone } ?? zones[0]
+    return database.obstacle(toLosing: zone == primaryZone ? .primary : .secondary)?.description
   }
 
   private func runsDatabases(_ zone: String) -> Bool {
     state.nodes.values.contains { $0.zone == zone && $0.description.runsDatabases && $0.health == .ready }
+  }
+}
+
+extension Stack {
+  /// As a deploy submits it, after it has uploaded the large contents.
+  fileprivate var withoutPlaceholders: Stack {
+    var stack = self
+    for (place, secret) in (secrets ?? []).enumerated() where secret.placeholderBytes != nil {
+      stack.secrets?[place].content = nil
+    }
+    return stack
+  }
+
+  /// With contents of the sizes that the placeholders state, so that the limits of the secrets apply. Beyond the limit
+  /// of all secrets the deploy is refused anyway.
+  fileprivate var fillingPlaceholders: Stack {
+    var stack = self
+    var total = 0
+    for (place, secret) in (secrets ?? []).enumerated() where total <= SecretMap.maximumSecretBytes {
+      guard let bytes = secret.placeholderBytes else { continue }
+      stack.secrets?[place].content = SecretContent(Array(repeating: UInt8(ascii: "x"), count: bytes))
+      total += bytes
+    }
+    return stack
   }
 }

@@ -45,25 +45,37 @@ struct PlanCommand: ClusterCommand {
     let deployed = pinned.deployed
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.warn(.refusalAhead, obstacle) }
+    for refusal in stack.removalRefusals(replacing: deployed, inactiveServices: contents.inactiveServices) {
+      StandardError.warn(.refusalAhead, refusal)
+    }
     for opening in desired.openings(replacing: deployed) {
       StandardError.warn(.refusalAhead, "\(opening); a deploy needs --prune for that")
     }
     StandardError.warn(await warnings)
     try await ChangeCheck.run(from: deployed, to: desired, directory: file.directory, client)
-    let globalTasks = try await deployed?.globalTasks(client) ?? [:]
     var plan = Plan(
-      from: deployed, to: secrets.resolved, inserted: contents.insertedValues, globalTasks: globalTasks)
+      from: deployed, to: secrets.resolved, inserted: contents.insertedValues)
     plan.changes += secrets.changes
     if diff { try await plan.addDiffs(from: deployed, to: desired, client) }
-    let forecast = try await client.forecast(locatingVolumesOf: secrets.planned)
+    var planned = secrets.planned
+    planned.images = pinned.deployment.images
+    let forecast = try await client.forecast(
+      locatingVolumesOf: planned, checksRepositories: secrets.isPlannedInFull)
     let mounts = try await MountCheck(of: forecast, inStack: stack.name, client)
     for warning in mounts.warnings { StandardError.warn(.nodeNotReady, warning) }
     for refusal in mounts.refusals {
       StandardError.warn(.refusalAhead, "a deploy would be refused: \(refusal)")
     }
     plan.add(forecast)
-    // The forecast has then seen placeholders for the passwords.
-    if !secrets.obstacles.isEmpty { plan.placement?.passwordWarnings = nil }
+    if secrets.obstacles.isEmpty {
+      plan.addEffects(of: forecast)
+    } else {
+      // The forecast has seen services without their secrets, and placeholders for the passwords.
+      plan.placement?.passwordWarnings = nil
+      plan.placement?.updates = nil
+      plan.placement?.runs = nil
+      plan.placement?.downtime = nil
+    }
     let terminal = Terminal.standardOutput
     terminal.write(cluster.json ? JSON.text(plan) + "\n" : plan.text(terminal, showsDefaults: verbose))
     guard forecast.refusal == nil, secrets.obstacles.isEmpty, mounts.refusals.isEmpty else {

@@ -29,29 +29,11 @@ struct DeployCheck {
   /// incomplete.
   private func checkNothingIsRemoved(from deployed: Stack?) async throws {
     // `--prune` permits all of them at once, so the operator has to see all.
-    let refusals = try await serviceRefusals(from: deployed) + stack.losses(replacing: deployed, client)
+    let refusals =
+      try await stack.removalRefusals(replacing: deployed, inactiveServices: inactiveServices)
+      + stack.losses(replacing: deployed, client)
     guard !refusals.isEmpty else { return }
     throw CommandFailure(.error, "nothing was changed: " + refusals.joined(separator: "\n"))
-  }
-
-  private func serviceRefusals(from deployed: Stack?) -> [String] {
-    var deployed = deployed
-    deployed?.services.removeAll(where: \.isSwarmCronjob)
-    let removed = Plan(from: deployed, to: stack).changes
-      .filter { $0.kind == .service && $0.action == .remove }.map(\.name)
-      .filter { name in !stack.providedServices.contains { $0.name == name } }
-    let inactive = removed.compactMap { name in
-      inactiveServices[name]?.first.map { profile in
-        "\(name) of stack \(stack.name) would be removed, because its profile is not active; "
-          + "to keep it, pass --profile \(profile); to remove it, pass --prune"
-      }
-    }
-    let missing = removed.filter { inactiveServices[$0]?.first == nil }
-    guard !missing.isEmpty else { return inactive }
-    return inactive + [
-      "\(missing.joined(separator: ", ")) of stack \(stack.name) would be removed, because the file does "
-        + "not have it; to remove it, pass --prune"
-    ]
   }
 
   /// Refuses a stack that needs the cluster network while that network is not active. The managers would refuse it

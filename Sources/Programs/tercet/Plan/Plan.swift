@@ -21,9 +21,9 @@ struct Plan: Encodable, Equatable {
     let keys: [KeyChange]
     /// The effect on running tasks.
     var effect: String?
-    /// Why the service is down during its update, and the remedy; missing if it stays up.
+    /// Why the service or one of its ports is down during the deploy, and the remedy; missing if it stays up.
     var downtime: String?
-    /// With `--diff`, for a changed config: the lines of a unified diff.
+    /// With `--diff`, for a changed or replaced config: the lines of a unified diff.
     var diff: [String]?
   }
 
@@ -50,20 +50,15 @@ struct Plan: Encodable, Equatable {
 
   var isEmpty: Bool { changes.allSatisfy { $0.action == .keep } }
 
-  /// - Parameters:
-  ///   - inserted: the values that are not written in the file, which are masked.
-  ///   - globalTasks: the present number of tasks of each global service.
-  init(
-    from deployed: Stack?, to desired: Stack, inserted: InsertedValues = InsertedValues(),
-    globalTasks: [String: Int] = [:]
-  ) {
+  /// - Parameter inserted: the values that are not written in the file, which are masked.
+  init(from deployed: Stack?, to desired: Stack, inserted: InsertedValues = InsertedValues()) {
     let desired = desired.keepingAssignedPorts(of: deployed?.services ?? [])
     stack = desired.name
     let mask = ValueMask(inserted)
     let ending = desired.endingBackups(replacing: deployed)
     if !ending.isEmpty { endingBackups = ending.map(\.name) }
     changes =
-      Self.services(from: deployed?.services ?? [], to: desired, globalTasks: globalTasks, mask)
+      Self.services(from: deployed?.services ?? [], to: desired, mask)
       + Self.databases(from: deployed?.databases ?? [], to: desired.databases, mask)
       + Self.purger(from: deployed?.purger, to: desired.purger, mask)
     changes += Self.ingress(of: desired.name, from: deployed?.ingress, to: desired.ingress, mask)
@@ -103,7 +98,7 @@ struct Plan: Encodable, Equatable {
   func count(_ action: Action) -> Int { changes.count { $0.action == action } }
 
   private static func services(
-    from old: [Service], to stack: Stack, globalTasks: [String: Int], _ mask: ValueMask
+    from old: [Service], to stack: Stack, _ mask: ValueMask
   ) -> [Change] {
     let new = stack.services
     return names(old.map(\.name), new.map(\.name)).compactMap { name in
@@ -122,8 +117,7 @@ struct Plan: Encodable, Equatable {
         keys: keys(
           from: before?.attributes, to: after?.attributes, defaults: Service.defaults,
           mask.within("services.\(name)")),
-        effect: effects.isEmpty ? nil : effects.joined(separator: "; "),
-        downtime: before.flatMap { after?.downtime(replacing: $0, onNodes: globalTasks[name]) })
+        effect: effects.isEmpty ? nil : effects.joined(separator: "; "))
     }
   }
 

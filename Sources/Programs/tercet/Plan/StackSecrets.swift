@@ -8,11 +8,11 @@ struct StackSecrets {
   private static let inlineBytes = 512 << 10
 
   private let stack: Stack
-  private let known: SecretList
+  private let known: [SecretID: SecretList.Entry]
 
   init(of stack: Stack, known: SecretList) {
     self.stack = stack
-    self.known = known
+    self.known = Dictionary(known.secrets.map { ($0.id, $0) }) { first, _ in first }
   }
 
   /// Asks the cluster only if the file or the deployed stack has secrets.
@@ -24,9 +24,8 @@ struct StackSecrets {
 
   /// The reasons why the stack cannot be deployed now: warnings for `plan`, errors for `deploy`.
   var obstacles: [String] {
-    let missing = stack.externalSecrets.filter { id in
-      known[id] == nil && !mounts.contains { $0.id == id && $0.version != nil }
-    }.map {
+    let versioned = Set(mounts.filter { $0.version != nil }.map(\.id))
+    let missing = stack.externalSecrets.filter { known[$0] == nil && !versioned.contains($0) }.map {
       "the external \($0) does not exist; create it with `tercet \($0.kind.rawValue) create \($0.name) FILE`"
     }
     let taken = (stack.secrets ?? []).compactMap { secret -> String? in
@@ -43,27 +42,35 @@ struct StackSecrets {
   /// The stack as the cluster would store it, to compare with the deployed one.
   var resolved: Stack { stack.resolvingSecretVersions { known[$0]?.version } }
 
-  /// For the forecast, which judges the stack as a deploy would. It needs to know which secrets change, and the content
-  /// of the routes' secrets and the databases' passwords. With obstacles it gets no secrets, and checks the rest.
+  /// The changed contents that do not fit into the deploy's own entry. The small ones go first, because passwords and
+  /// certificates are small, and a plan can check only the contents that it sends.
+  private var uploadedAhead: Set<SecretID> {
+    let sizes = (stack.secrets ?? []).filter { known[$0.id]?.version != $0.version }.map {
+      (id: $0.id, bytes: $0.content?.bytes.count ?? 0)
+    }
+    var room = Self.inlineBytes
+    var ahead: Set<SecretID> = []
+    for secret in sizes.sorted(by: { ($0.bytes, $0.id) < ($1.bytes, $1.id) }) {
+      room -= secret.bytes
+      if room < 0 { ahead.insert(secret.id) }
+    }
+    return ahead
+  }
+
+  /// Whether `planned` has the real content of every secret that changes. Configs do not count.
+  var isPlannedInFull: Bool { obstacles.isEmpty && !uploadedAhead.contains { $0.kind == .secret } }
+
+  /// For the forecast: the stack that `upload` returns, with a placeholder for each content that it uploads. With
+  /// obstacles the forecast gets no secrets, and checks the rest.
   var planned: Stack {
     var result = stack
     guard !obstacles.isEmpty else {
-      var room = Self.inlineBytes
-      let passwords = stack.databases.flatMap(\.logins).compactMap(\.passwordSecret).map {
-        SecretID(.secret, $0)
-      }
+      let ahead = uploadedAhead
       result.secrets = stack.secrets?.map { secret in
         guard known[secret.id]?.version != secret.version else {
           return SecretDefinition(secret.id, version: secret.version, content: nil)
         }
-        if let size = secret.content?.bytes.count, size <= room,
-          mayServeRoute(secret) || passwords.contains(secret.id)
-        {
-          room -= size
-          return secret
-        }
-        return SecretDefinition(
-          secret.id, version: SecretDefinition.plannedVersion, content: SecretContent(Array("planned".utf8)))
+        return ahead.contains(secret.id) ? secret.placeholder : secret
       }
       return result
     }
@@ -83,27 +90,14 @@ struct StackSecrets {
     return result
   }
 
-  /// Another stack's route may name a secret that exists already.
-  private func mayServeRoute(_ secret: SecretDefinition) -> Bool {
-    if stack.services.contains(where: { $0.routeSecrets.contains(secret.id) }) {
-      return true
-    }
-    guard secret.id.kind == .secret, known[secret.id] != nil, let bytes = secret.content?.bytes else {
-      return false
-    }
-    return PEMBlock.key(in: bytes) != nil || !PEMBlock.certificates(in: bytes).isEmpty
-  }
-
   var changes: [Plan.Change] {
     let desired = stack.secrets ?? []
     let changed = desired.filter { known[$0.id]?.version != $0.version }.map {
       change($0.id, known[$0.id] == nil ? .add : .change)
     }
-    let removed = known.secrets.filter { entry in
-      entry.stack == stack.name && !desired.contains { $0.id == entry.id }
-        && !stack.certificateFiles.contains(entry.id)
-    }
-    return changed + removed.map { change($0.id, .remove) }
+    let kept = Set(desired.map(\.id) + stack.certificateFiles)
+    let removed = known.values.filter { $0.stack == stack.name && !kept.contains($0.id) }.map(\.id).sorted()
+    return changed + removed.map { change($0, .remove) }
   }
 
   private func change(_ id: SecretID, _ action: Plan.Action) -> Plan.Change {
@@ -128,14 +122,11 @@ struct StackSecrets {
       throw CommandFailure(.error, "nothing was changed: " + obstacles.joined(separator: "\n"))
     }
     var result = stack
-    var room = Self.inlineBytes
+    let ahead = uploadedAhead
     for (place, secret) in (stack.secrets ?? []).enumerated() {
-      let size = secret.content?.bytes.count ?? 0
       if known[secret.id]?.version == secret.version {
         result.secrets?[place].content = nil
-      } else if size <= room {
-        room -= size
-      } else {
+      } else if ahead.contains(secret.id) {
         try await uploads.add(secret)
         result.secrets?[place].content = nil
       }

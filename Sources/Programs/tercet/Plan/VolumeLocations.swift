@@ -34,8 +34,10 @@ extension OperatorClient {
   /// The forecast with each new volume on the node that has its data.
   ///
   /// - Throws: `CommandFailure` if the nodes' answers do not tell where a volume's services have to run.
-  func forecast(locatingVolumesOf stack: Stack) async throws -> PlacementForecast {
-    var result = try await forecast(for: stack)
+  func forecast(locatingVolumesOf stack: Stack, checksRepositories: Bool = false) async throws
+    -> PlacementForecast
+  {
+    var result = try await forecast(for: stack, checksRepositories: checksRepositories)
     guard let searches = result.volumeSearches else { return result }
     let filled = try await FilledVolumes(among: searches.map(\.source), self)
     var obstacles: [String] = []
