@@ -204,6 +204,9 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case providerRateLimit = "provider-rate-limit"
   /// `tercet status` does not say "No problems" for 15 s while the site is not served or not backed up.
   case statusIsTruthful = "status-is-truthful"
+  /// A deploy is refused, updates services and stops all tasks of one exactly if its plan says so. After a zone's loss, a
+  /// service stops or restarts as forecast.
+  case plansComeTrue = "plans-come-true"
   /// The clients' history is equivalent to a sequential one (Herlihy and Wing, 1990).
   case linearizable = "linearizable"
   /// Once faults have ended, the cluster converges in bounded time.

@@ -21,7 +21,10 @@ extension ClusterSimulation {
     calls[token]?.intent = intent
     calls[token]?.origin = origin
     if case .forget(let node) = intent { forgottenNodes.insert(node) }
-    if request == nil { calls[token]?.appliedBefore = invariants.appliedAnywhere }
+    if request == nil {
+      calls[token]?.appliedBefore = invariants.appliedAnywhere
+      plan(intent, token: token, at: index, origin: origin ?? Self.operatorOrigin)
+    }
     let request = request ?? RequestID(high: 1, low: token)
     if volumes.isActive { noteRequest(request, for: intent) }
     trace?.note(now, index, .asked(intent.summary))
@@ -62,6 +65,7 @@ extension ClusterSimulation {
   mutating func take(_ answer: Manager.Answer, for token: UInt64, at index: Int) {
     guard calls[token] != nil else { return }
     checkIndex(of: answer, for: token, at: index)
+    checkPlan(against: answer, for: token, at: index)
     guard !machines[index].isUnanswered else { return }
     if calls[token]?.answer != nil {
       violate(.appliedOnce, "\(machines[index].name) answered one request twice")

@@ -11,6 +11,7 @@ extension ClusterSimulation {
   public mutating func inject(_ incident: Incident) -> Bool {
     trace?.note(now, nil, .befell(incident))
     noteForHarmRule(before: incident)
+    plans.disturb()
     let hitsMajority = hitsMajority(incident)
     guard carryOut(incident) else { return false }
     if hitsMajority { restartSiteClocks() }

@@ -115,6 +115,7 @@ extension ClusterSimulation {
       checkPasswords(in: state)
       checkGroups(in: state)
       checkReturnOfJob(in: state)
+      followPlans(in: state)
       if probesOutside { checkMoves(in: state) }
       if hasIngress { noteIngress(in: state) }
       noteOperations(in: state)

@@ -46,6 +46,7 @@ public struct ClusterSimulation: Sendable {
   @Indirect var site = SiteRule()
   var harm = HarmRule()
   var lifecycle = LifecycleRule()
+  @Indirect var plans = PlanRule()
   var excused = ExcuseTally()
   var sessions: [Session] = []
   var tolerances = ToleranceHistory()
@@ -301,6 +302,7 @@ public struct ClusterSimulation: Sendable {
     if now >= harm.nextSample {
       sampleHarm()
       sampleLifecycle()
+      sampleZoneLoss()
       noteUnheardDataNodes()
       dropSilentConnections()
     }

@@ -11,6 +11,7 @@ struct Invariants: Sendable {
   private var epochs = EpochRule()
   private var levels = LevelRule()
   private(set) var replicas = ReplicaRule()
+  private(set) var changes = ChangeLedger()
   /// Nil unless the scenario has deployers.
   var teams: TeamRule?
   /// The entries that these rules have seen.
@@ -119,6 +120,7 @@ struct Invariants: Sendable {
       epochs.wrote(proposal, at: entry.position)
       replicas.wrote(proposal, at: entry.position)
       levels.wrote(proposal, at: entry.position)
+      changes.wrote(proposal, at: entry.position.index)
       teams?.wrote(proposal, at: entry.position)
     }
   }
