@@ -78,7 +78,7 @@ class BackedUp(Drill):
         self.rest = {}
         self.has_inserts = True
 
-    def deploy(self, *options, exit_code=0, **changes):
+    def deploy(self, *options, exit_code=0, verb="deploy", **changes):
         self.settings |= changes
         entry = {
             "zones": lab.DATA_ZONES,
@@ -90,7 +90,7 @@ class BackedUp(Drill):
         file = lab.DIRECTORY / "stack.yml"
         backup = {"backup": self.settings} if self.settings else {}
         file.write_text(json.dumps({"x-databases": {NAME: entry | backup}} | self.rest))
-        return cluster.tercet("deploy", "--stack", NAME, str(file), *options, exit_codes=(exit_code,))
+        return cluster.tercet(verb, "--stack", NAME, str(file), *options, exit_codes=(exit_code,))
 
     def stop_inserts(self):
         self.end()

@@ -30,6 +30,7 @@ def test_wrong_passphrase_is_refused(site):
     site.deploy(passphrase_secret="key")
     site.rest = {"secrets": {"key": {"file": str(wrong)}}}
     check_refused(site.deploy(exit_code=1), "new content of the stack's secret is refused")
+    check(REFUSAL in site.deploy(exit_code=1, verb="plan").stdout, "the plan foresees that")
     cluster.tercet("secret", "create", "external_key", str(right))
     site.rest = {"secrets": {"external_key": {"external": True}}}
     site.deploy(passphrase_secret="external_key")
