@@ -117,6 +117,19 @@ struct ForecastTests {
     #expect(forecast.state.tasks.values.map(\.revision) == Array(repeating: scene.revision, count: 120))
   }
 
+  @Test("a new service is placed before an update stops a task")
+  func newServiceBesideUpdate() {
+    var scene = Scene(nodes: ["a1", "b1"])
+    var web = Service(name: "web", template: TaskTemplate(image: "web:1"))
+    scene.accept(.deploy(Stack(name: "shop", services: [web])))
+    scene.settle()
+    web.template.image = "web:2"
+    let worker = Service(name: "worker", template: TaskTemplate(image: "worker:1"))
+    scene.accept(.deploy(Stack(name: "shop", services: [web, worker])))
+    let placed = Forecast(stack: "shop", in: scene.state).state
+    #expect(placed.tasks(of: ServiceName(stack: "shop", service: "worker")).map(\.node) == ["b1"])
+  }
+
   @Test("nothing restarts without a quorum")
   func quorum() {
     let impacts = Self.forecast(.deploy(.replicated(1))).impacts(ofLosing: "a", keepsQuorum: false)

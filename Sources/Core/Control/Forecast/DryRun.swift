@@ -1,8 +1,9 @@
 import Cluster
 import Raft
 
-/// Runs the services' controller on a copy of the state. Every node has every image, every task serves from the pass
-/// after its assignment, and every removed container ends at once. No time passes, so no timeout ends a wait.
+/// Runs the services' controller on a copy of the state. Every node has every image from the second pass on, every task
+/// serves from the pass after its assignment, and every removed container ends at once. No time passes, so no timeout
+/// ends a wait.
 struct DryRun {
   /// Updates keep their own parallelism for this many passes, which shows their downtime. Then they replace all
   /// remaining tasks at once, so that the number of passes does not grow with the replicas.
@@ -20,10 +21,14 @@ struct DryRun {
   private var conditions = SortedMap<String, Report>()
   /// The services that have a task which listens on a port. Looked up only.
   private var listening: Set<ServiceName> = []
+  /// The nodes report an update's image only after the leader's first pass. That pass therefore places new services
+  /// while the tasks that the update stops still count.
+  private var awaitsImages: Bool
 
   /// - Parameter reports: the nodes' present reports. A node without one counts as sound.
   init(_ state: State, reports: [Report]) {
     self.state = state
+    awaitsImages = state.services.values.contains { $0.rollout?.isMoving ?? false }
     self.state.assumeSearchesEnded()
     self.state.assumeVolumesFilled()
     self.state.assumeNoUpdateDelays()
@@ -46,8 +51,10 @@ struct DryRun {
     for number in 0..<Self.maximumPasses {
       if number == Self.exactPasses { state.assumeUnlimitedParallelism() }
       let served = state.appliedIndex
+      let goesOn = runPass() || awaitsImages
+      awaitsImages = false
       // The controller also works while an update waits for its command, as when it moves a task.
-      guard runPass() || state.assumeUpdateCommandsSucceeded() else { return }
+      guard goesOn || state.assumeUpdateCommandsSucceeded() else { return }
       if number < Self.exactPasses { observe(state, served) }
     }
   }
@@ -144,7 +151,7 @@ struct DryRun {
       var report =
         conditions[name] ?? Report(description: node.description, process: 1, sequence: 1, appliedIndex: 0)
       report.appliedIndex = state.appliedIndex
-      report.images = images
+      report.images = awaitsImages ? [] : images
       reports[name] = report
     }
     for task in state.tasks.values where !task.isDone {
