@@ -16,6 +16,8 @@ public struct OrphanStatus: Hashable, Codable, Sendable {
   public var serving: Bool
   /// True if it is hung, so that its requests are not waited for; otherwise missing.
   public var hung: Bool?
+  /// True if its node's Docker does not answer, so that it may have ended and cannot be stopped; otherwise missing.
+  public var unconfirmed: Bool?
 
   package init(id: String, container: String, node: String, serving: Bool) {
     self.id = id

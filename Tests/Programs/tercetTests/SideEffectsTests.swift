@@ -107,9 +107,12 @@ struct SideEffectsTests {
       let result = try await ana.tercet("remove", "shop", "-y", "--timeout", "3s")
       #expect(result.code == 4 && result.output.contains("stopping on a"), "\(result.output)\(result.errors)")
     }
-    await manager.reportTasks(.serving)
+    manager.updateReport(of: "a") { $0.tasks = [] }
+    manager.updateReport(of: "b") { $0.lacksEngine = true }
     let goal = StoppedGoal(index: 1, scope: StackScope("shop"), tasks: [])
-    #expect(goal.progress(in: await report()) == .done)
+    let report = await report()
+    #expect(goal.progress(in: report) == .done)
+    #expect(goal.remaining(in: report).joined().contains("when Docker on node b answers"))
   }
 
   @Test(

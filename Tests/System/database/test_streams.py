@@ -94,7 +94,7 @@ def deploy(running_lab):
         return result.stdout + result.stderr
 
     yield run
-    cluster.tercet("remove", "single", "--yes")
+    cluster.tercet("remove", "single", "--yes", "--detach")
 
 
 def test_update_with_streams(deploy):

@@ -26,6 +26,7 @@ extension ViewReader {
       id: task.task.description, container: task.name, node: node, serving: task.getsTraffic)
     status.service = service?.description
     if task.isHung { status.hung = true }
+    if freshReport(of: node)?.lacksEngine ?? false { status.unconfirmed = true }
     guard let identity = task.identity else { return status }
     status.slot = identity.slot
     status.revision = identity.revision

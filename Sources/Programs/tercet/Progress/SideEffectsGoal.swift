@@ -60,7 +60,9 @@ struct SideEffectsGoal: Goal {
     case .halted(let reason), .stuck(let reason), .failed(let reason), .rolledBack(let reason):
       return .halted(reason)
     }
-    let isStopping = (report.leavingContainers ?? []).contains { $0.service == service.name && !$0.serving }
+    let isStopping = (report.leavingContainers ?? []).contains {
+      $0.service == service.name && !$0.serving && $0.unconfirmed == nil
+    }
     let isFilling = SharingGoal(index: start, services: names).progress(in: report) == .moving
     guard service.lacksPlace, !isStopping, !isFilling, !service.awaitsFailureAction else { return .moving }
     return .halted("a task of \(service.name) has no place")
