@@ -1,8 +1,13 @@
+import APIDocuments
 import Support
+import Synchronization
 
 /// A line of a log, ready to be printed.
 struct LogEntry: Sendable {
   typealias Batches = AsyncThrowingStream<[LogEntry], any Error>
+
+  /// Guards the output against the tasks that follow the nodes. A pipe mixes concurrent writes of more than 4 KiB.
+  private static let printing = Mutex(())
 
   let milliseconds: Int64
   let text: String
@@ -12,6 +17,11 @@ struct LogEntry: Sendable {
   init(_ milliseconds: Int64, _ text: String) {
     self.milliseconds = milliseconds
     self.text = text
+  }
+
+  init(diagnostic request: FailedRequest) {
+    self.init(request.wallClockMilliseconds, request.text)
+    isDiagnostic = true
   }
 
   /// Runs `body`, which waits while the output lags behind.
@@ -40,7 +50,9 @@ struct LogEntry: Sendable {
     }
   }
 
-  static func show(_ entries: [LogEntry]) {
+  static func show(_ entries: [LogEntry]) { printing.withLock { _ in write(entries) } }
+
+  private static func write(_ entries: [LogEntry]) {
     var output = ""
     for entry in entries {
       if entry.isDiagnostic {

@@ -41,11 +41,7 @@ struct LogPrinter {
 
   private func showMerged(_ logs: [LogEntry.Batches], _ gaps: LogGaps) async throws {
     let requestGaps = LogGaps(of: failedRequests?.subject ?? "requests")
-    let requests = failedRequests?.entries(noting: requestGaps) { request in
-      var entry = LogEntry(request.wallClockMilliseconds, request.text)
-      entry.isDiagnostic = true
-      return entry
-    }
+    let requests = failedRequests?.entries(noting: requestGaps) { LogEntry(diagnostic: $0) }
     try await LogEntry.showMerged(logs + (requests ?? []))
     let incomplete = gaps.nodes
     if range.sinceMilliseconds != nil {
@@ -63,7 +59,7 @@ struct LogPrinter {
   private func follow(_ logs: [LogEntry.Batches]) async {
     let follower = Task { await followEndings() }
     defer { follower.cancel() }
-    let requests = Task { await failedRequests?.follow { StandardError.line($0.text) } }
+    let requests = Task { await failedRequests?.follow { LogEntry.show([LogEntry(diagnostic: $0)]) } }
     defer { requests.cancel() }
     await LogEntry.showAsTheyCome(logs)
   }
