@@ -19,9 +19,11 @@ struct Inspection: Sendable {
   var isYoung: Bool { lastRead.map { $0.age + Self.time(since: $0.time) < Self.youth } ?? false }
 
   /// Reads the listening sockets if that is due, and otherwise keeps those of the last inspection.
+  ///
+  /// A change of health always takes a read: a healthy task is judged by its sockets, and those of its start would fail it.
   mutating func readListeners(after last: Inspection?, age: Duration) {
     guard let process else { return }
-    if let last, let read = last.lastRead,
+    if let last, let read = last.lastRead, last.observation.health == observation.health,
       !SocketTable.isReadDue(age: age, sinceLastRead: Self.time(since: read.time))
     {
       observation.listeners = last.observation.listeners

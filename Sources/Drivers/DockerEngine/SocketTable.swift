@@ -4,15 +4,20 @@ internal import Timing
 /// Reads a container's listening TCP sockets from `/proc`, so its image needs no tools.
 enum SocketTable {
   static let shortestInterval = Duration.milliseconds(250)
+  private static let longestStart = Duration.seconds(15 * 60)
+  /// Below the time between two periodic inspections, so that each of them reads.
+  private static let longestIntervalOfStart = Duration.seconds(8)
   private static let longestInterval = Duration.seconds(60)
   private static let listeningState = "0A"
   /// Docker's resolver, which the engine opens in the container's network namespace.
   private static let resolver = IPAddress("127.0.0.11")
 
   /// Whether a container's sockets are read again. Each read walks the machine's whole connection table, so the
-  /// interval grows with the container's age. A new port is noticed within about a tenth of that age.
+  /// interval grows with the container's age. It stays short for the time that a start may take, because outdated sockets
+  /// can fail an update.
   static func isReadDue(age: Duration, sinceLastRead: Duration) -> Bool {
-    sinceLastRead >= min(.milliseconds(age.milliseconds / 10), longestInterval)
+    let longest = age < longestStart ? longestIntervalOfStart : longestInterval
+    return sinceLastRead >= min(.milliseconds(age.milliseconds / 10), longest)
   }
 
   /// Sorted by port.

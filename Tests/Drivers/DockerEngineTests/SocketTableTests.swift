@@ -1,4 +1,5 @@
 import Cluster
+import Foundation
 import Testing
 import Timing
 
@@ -29,10 +30,40 @@ struct SocketTableTests {
   }
 
   @Test(
-    "a container is read again after a tenth of its age, and at least once a minute",
-    arguments: [(5, 1, true), (60, 5, false), (60, 6, true), (3_600, 59, false), (3_600, 60, true)])
+    "a container is read again after a tenth of its age, at each inspection of its start, and at least once a minute",
+    arguments: [
+      (5, 1, true), (60, 5, false), (60, 6, true), (600, 10, true), (3_600, 59, false), (3_600, 60, true),
+    ])
   func repetition(ageSeconds: Int, secondsSinceRead: Int, isDue: Bool) {
     #expect(
       SocketTable.isReadDue(age: .seconds(ageSeconds), sinceLastRead: .seconds(secondsSinceRead)) == isDue)
+  }
+
+  @Test("a container that turns healthy is not judged by the sockets of its start")
+  func changeOfHealth() throws {
+    let directory = FileManager.default.temporaryDirectory.appending(path: "tercet-proc-\(UUID())")
+    try FileManager.default.createDirectory(
+      at: directory.appending(path: "1/net"), withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: directory) }
+    try Data("store".utf8).write(to: directory.appending(path: "1/cgroup"))
+    func inspect(_ health: ContainerObservation.Health, address: String, after last: Inspection?) throws
+      -> Inspection
+    {
+      let table = "0: \(address):1F90 00000000:0000 0A 00000000:00000000"
+      try Data(table.utf8).write(to: directory.appending(path: "1/net/tcp"))
+      let identity = TaskIdentity(service: ServiceName(stack: "shop", service: "store"), slot: 1, revision: 1)
+      var inspection = Inspection(
+        observation: ContainerObservation(
+          task: TaskID(1), identity: identity, name: "store", container: "store",
+          condition: .running,
+          health: health))
+      inspection.process = ContainerProcess(1, container: "store", in: directory.path)
+      inspection.readListeners(after: last, age: .seconds(3_600))
+      return inspection
+    }
+    let starting = try inspect(.starting, address: "0100007F", after: nil)
+    let healthy = try inspect(.healthy, address: "00000000", after: starting)
+    #expect(starting.observation.listeningPorts == [])
+    #expect(healthy.observation.listeningPorts == [8080])
   }
 }
