@@ -105,6 +105,24 @@ struct ForecastTests {
         == ["1 of 2 tasks: a1 has its port 80 in use by shop/proxy"])
   }
 
+  @Test("a task stops first if the load balancer is to take its host port, and the forecast says so")
+  func hostPortGivenUp() {
+    func deploy(_ mode: Port.Mode) -> Intent {
+      .deploy(.replicated(1), update: UpdatePolicy(order: .startFirst)) {
+        $0.template.ports = [Port(target: 80, published: 8_080)]
+        $0.template.ports[0].mode = mode
+      }
+    }
+    var scene = Scene(nodes: ["a1", "b1"], holdsImages: true)
+    scene.accept(deploy(.host))
+    scene.settle()
+    let former = scene.state
+    scene.accept(deploy(.balanced))
+    #expect(Forecast(stack: "shop", in: scene.state, after: former).downtimes.map(\.kind) == [.allTasks])
+    let intents = scene.act()
+    #expect(intents.removed == former.tasks.keys && intents.added.isEmpty)
+  }
+
   @Test("an update of many replicas, one at a time, is followed to its end")
   func manyReplicas() {
     var scene = Scene(nodes: ["a1", "b1"])

@@ -34,7 +34,7 @@ extension State {
     }
     for task in removed {
       guard let service = services[task.service], task.revision != service.revision,
-        service.replacement.order == .stopFirst,
+        service.declaredReplacement.order == .stopFirst,
         !tasks.values.contains(where: { $0.service == task.service && $0.slot == task.slot })
       else { continue }
       recordVacancy(of: task)

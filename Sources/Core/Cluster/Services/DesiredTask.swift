@@ -148,13 +148,31 @@ public struct ServiceState: Hashable, Sendable {
     return published + specification.routedPorts.compactMap { routedPort($0, of: revision) }
   }
 
-  /// The policy by which tasks are currently replaced. A task with a host port cannot start beside the one
-  /// that it replaces.
+  /// The policy by which tasks are currently replaced.
   public var replacement: UpdatePolicy {
+    var policy = declaredReplacement
+    if policy.order == .startFirst, givesUpHostPort { policy.order = .stopFirst }
+    return policy
+  }
+
+  /// The policy that follows from the present version alone, which the log's rules read at every feature level. A task
+  /// with a host port cannot start beside the one that it replaces.
+  var declaredReplacement: UpdatePolicy {
     var policy = specification.update
     if case .rollingBack? = rollout?.phase { policy = specification.rollback }
     if specification.template.ports.contains(where: { $0.mode == .host }) { policy.order = .stopFirst }
     return policy
+  }
+
+  /// Whether the tasks that a rollout replaces hold a port that the load balancer is to take. A new task gets no traffic
+  /// on their node until they have stopped.
+  public var givesUpHostPort: Bool {
+    guard let rollout, rollout.isMoving else { return false }
+    return ports(of: rollout.from).contains { held in
+      held.mode == .host
+        && (specification.template.ports.contains { $0.isProxied && $0.isSameListener(held) }
+          || held.isNeededByRoutes && !specification.routes.isEmpty)
+    }
   }
 
   /// Whether a version that may run has a host port, which only one container of a node can have.

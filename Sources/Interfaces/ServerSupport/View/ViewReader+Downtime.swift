@@ -42,7 +42,7 @@ extension ViewReader {
       return isAllAtOnce ? "\(fact); lower `update_config.parallelism`" : fact
     }
     let template = service.specification.template
-    if template.ports.contains(where: { $0.mode == .host }) {
+    if template.ports.contains(where: { $0.mode == .host }) || service.givesUpHostPort {
       return "\(fact); a port with `mode: host` allows no other order"
     }
     // No order helps a global service that leaves its node, or a volume that is being shared.

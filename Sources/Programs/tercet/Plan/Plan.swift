@@ -238,7 +238,7 @@ struct Plan: Encodable, Equatable {
   private static func effect(_ before: Service?, _ after: Service?) -> String? {
     if let before, let after, after.job != nil { return Job.effect(from: before, to: after) }
     guard let before, let after, after.replacesTasks(of: before) else { return nil }
-    let policy = after.effectiveUpdate
+    let policy = after.effectiveUpdate(replacing: before)
     let pace = policy.parallelism == 0 ? "all at once" : "\(policy.parallelism) at a time"
     let labels = after.updateCommands?.stages.map(\.label) ?? []
     return "its tasks are replaced \(pace), \(policy.order.word)"

@@ -2,7 +2,12 @@ import Cluster
 
 extension Service {
   /// The update policy as the cluster applies it.
-  var effectiveUpdate: UpdatePolicy { ServiceState(specification: self, revision: 0).replacement }
+  func effectiveUpdate(replacing deployed: Service) -> UpdatePolicy {
+    var service = ServiceState(specification: self, revision: 2)
+    service.revisions.insert(.init(number: 1, template: deployed.template), at: 0)
+    service.rollout = Rollout(from: 1, to: 2)
+    return service.replacement
+  }
 
   /// The effect of writing or omitting the default `order: stop-first`; nil if that has not changed, or does not matter.
   func effectOfWrittenOrder(replacing deployed: Service) -> String? {
