@@ -85,6 +85,8 @@ struct ReadBackTests {
       service.template.addedCapabilities.sort()
       service.template.droppedCapabilities.sort()
       service.template.extraHosts.sort()
+      // An update of the number is a manual scale.
+      service.replicaOrigin = nil
       return service
     }
     var expected = try comparable(created)

@@ -108,6 +108,7 @@ import Timing
       """
     var expected = try StackFile.parse(text: file, fileName: "stack.yml", stackName: "t").0.services[0]
     expected.template.imagePin = ImagePin(digest: Self.digest)
+    expected.replicaOrigin = nil
     let login = "eyJ1c2VybmFtZSI6InUiLCJwYXNzd29yZCI6InAifQ=="
     let created = try scene.send("POST", "/services/create", Self.recorded, login: login)
     #expect(created == .accepted)
@@ -161,6 +162,7 @@ import Timing
     try scene.deploy(file: Self.full.replacing("traefik.enable", with: "team"), as: "full")
     var expected = try scene.service("full/app")
     expected.mode = .replicated(3)
+    expected.replicaOrigin = .scale
     expected.template.environment.append(Setting("NEW", "1"))
     expected.template.environment.sort()
     expected.template.command?.insert("-v", at: 1)
