@@ -42,8 +42,11 @@ extension OperatorRoutes {
     let specification = database.specification
     let declared = [specification.owner] + (specification.roles ?? []).map(\.name)
     let roles = context.caller?.grant?.role == .admin ? nil : declared
-    return try send(
-      await gateway.log(of: specification, request.logRange(), onlyOfRoles: roles), for: request)
+    let log = try await gateway.log(of: specification, request.logRange(), onlyOfRoles: roles)
+    return try send(log, for: request) { lines in
+      // While the log is followed, another stack may create a database of this name.
+      await gateway.view().state.databases[specification.name]?.stack == database.stack ? lines : []
+    }
   }
 
   private func interruptSession(ending: Bool, _ context: OperatorContext) async throws -> Response {
