@@ -86,7 +86,7 @@ def deploy_config(stack: str, text: str) -> tuple[int, str]:
     }
     labels = {"swarm.cronjob.enable": "true", "swarm.cronjob.schedule": "@yearly"}
     tidy = {
-        "command": ["cat", "/settings"],
+        "command": ["sh", "-c", "cat /settings"],
         "deploy": {"replicas": 0, "labels": labels, "restart_policy": {"condition": "none"}},
     }
     file = {"services": {"web": common | web, "tidy": common | tidy}, "configs": {"settings": {"file": str(config)}}}
