@@ -41,7 +41,7 @@ struct PlanRefusalTests {
     "a plan foresees the refusals that depend on the size or the content of secrets",
     arguments: [false, true])
   func secrets(isSize: Bool) async throws {
-    let names = isSize ? (0...32).map { "s\($0)" } : ["s"]
+    let names = isSize ? ["s", "t"] : ["s"]
     let driver = isSize ? "" : ", template_driver: golang"
     let text = """
       name: site
@@ -49,7 +49,13 @@ struct PlanRefusalTests {
       secrets: {\(names.map { "\($0): {file: content\(driver)}" }.joined(separator: ", "))}
       """
     let content = isSize ? String(repeating: "x", count: 1 << 20) : #"{{ secret "other" }}"#
-    try await Operator.withManager(await .withTwoStacks()) { ana async throws in
+    let manager = await FakeManager.withTwoStacks()
+    let large = SecretContent(Array(repeating: 1, count: 1 << 20))
+    for number in 0..<31 {
+      let other = SecretDefinition(SecretID(.secret, "other\(number)"), version: "1", content: large)
+      manager.decide(.secret(.create(other, replaces: false)))
+    }
+    try await Operator.withManager(manager) { ana async throws in
       let file = try Self.write(["stack.yml": text, "content": content], in: ana.home)
       let plan = try await ana.tercet("plan", file)
       let words = isSize ? "limited to 32 MiB in all" : "cannot evaluate the action in line 1"

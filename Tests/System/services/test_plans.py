@@ -40,7 +40,7 @@ def web(port, mode="ingress", deploy=START_FIRST, **keys):
 
 
 def compare(name, ports, before, after):
-    """Whether the plan announces a downtime, and whether a visitor of zone a meets one."""
+    """Whether the plan announces a downtime, whether a visitor of zone a meets one, and the deploy's exit code."""
     code, output = run("deploy", name, {"services": before})
     check(code == 0, f"{name} is deployed: {output if code else ''}")
     wait_until(f"{name} answers", lambda: answers("a", ports))
@@ -52,11 +52,10 @@ def compare(name, ports, before, after):
             failures.append(time.monotonic())
 
     with repeating(visit, 0.2):
-        code, output = run("deploy", name, {"services": after}, "--prune", "--timeout", "90s")
-    check(code == 0, f"{name} is updated: {output if code else ''}")
+        code = run("deploy", name, {"services": after}, "--prune", "--timeout", "60s")[0]
     wait_until(f"{name} answers again", lambda: answers("a", ports))
     tercet("remove", "--yes", name)
-    return {"announced": "downtime" in plan, "met": bool(failures)}
+    return {"announced": "downtime" in plan, "met": bool(failures), "code": code}
 
 
 def test_downtime_of_ports(running_lab):
@@ -73,7 +72,7 @@ def test_downtime_of_ports(running_lab):
     with ThreadPoolExecutor(len(stories)) as pool:
         results = {name: pool.submit(compare, name, *story) for name, story in stories.items()}
     assert {name: each.result() for name, each in results.items()} == {
-        name: dict.fromkeys(("announced", "met"), name != "updated") for name in stories
+        name: dict.fromkeys(("announced", "met"), name != "updated") | {"code": 0} for name in stories
     }
 
 
@@ -82,17 +81,20 @@ def test_size_limits(running_lab):
     variables, content = new_path("variables"), new_path("content")
     variables.write_text("".join(f"V{number}={'x' * 100_000}\n" for number in range(8)))
     content.write_text("x" * 2**20)
-    names = [f"s{number}" for number in range(33)]
+    names = [f"s{number}" for number in range(17)]
+    half = {
+        "services": {"web": WEB | {"secrets": names, "deploy": {"replicas": 0}}},
+        "secrets": {name: {"file": str(content)} for name in names},
+    }
+    check(run("deploy", "half", half)[0] == 0, "one stack may have 17 MiB of secrets")
     stacks = {
-        "a deploy may have at most": {"services": {name: WEB | {"env_file": [str(variables)]} for name in "abc"}},
-        "limited to 32 MiB": {
-            "services": {"web": WEB | {"secrets": names}},
-            "secrets": {name: {"file": str(content)} for name in names},
-        },
+        "at most 2097152": {"services": {name: WEB | {"env_file": [str(variables)]} for name in "abc"}},
+        "limited to 32 MiB": half,
     }
     found = {}
     for refusal, stack in stacks.items():
         for verb in "plan", "deploy":
             code, output = run(verb, "large", stack)
             found[refusal, verb] = code, refusal in output
+    tercet("remove", "--yes", "half")
     assert found == dict.fromkeys(found, (1, True))
