@@ -123,7 +123,7 @@ def test_long_responses():
 
 def deploy_store():
     """A volume with a backup, one without, and a cache that never answers."""
-    backup = {"repository": "/var/backups/tercet", "unencrypted": True, "schedule": "@yearly", "drill": "never"}
+    backup = {"repository": "/var/backups/tercet", "schedule": "@yearly", "drill": "never"}
     files = site.service("b", volumes=["/usr:/usr:ro", "data:/data", "scratch:/scratch"])
     site.deploy("store", {"services": {"files": files}, "volumes": {"data": {"x-backup": backup}, "scratch": {}}})
     cache = site.service("b")
@@ -159,7 +159,7 @@ def test_dashboard_in_trouble():
             stalled = re.compile(r"median – · p95 –.*In flight\s+4\s", re.S)
             wait_until("so has the plot", lambda: stalled.search(page.text("#plots")))
             page.screenshot("stall")
-        wait_until("its end shows in the latency", lambda: re.search(r"\d s\b", page.text("#plots")))
+        wait_until("the latency returns with its end", lambda: re.search(r"median \d", page.text("#plots")))
 
         page.choose("log-service", "site/web")
         wait_until("the log has a's line", lambda: "listening" in page.text("#logs"))
