@@ -204,8 +204,12 @@ function plot(title, format, lines, start, end) {
   const top = Math.ceil(most / step) * step;
   const x = (time) => left + ((time - start) / (end - start)) * (width - left - 2);
   const y = (value) => 6 + (1 - value / top) * (height - 22);
-  const path = (points) => points.map(([time, value], index) =>
-    value == null ? "" : `${points[index - 1]?.[1] == null ? "M" : "L"}${x(time).toFixed(1)} ${y(value).toFixed(1)}h0`).join("");
+  // A dash begins each stretch, so that a single value between two gaps is visible.
+  const path = (points) => points.map(([time, value], index) => {
+    if (value == null) return "";
+    const place = `${x(time).toFixed(1)} ${y(value).toFixed(1)}`;
+    return points[index - 1]?.[1] == null ? `M${place}m-2 0h2` : `L${place}`;
+  }).join("");
   const grid = [0, top / 2, top].flatMap((value) => [
     shape("line", { x1: left, x2: width, y1: y(value), y2: y(value) }),
     shape("text", { x: left - 5, y: y(value) + 3, "text-anchor": "end" }, format(value).replace(".0", "")),
