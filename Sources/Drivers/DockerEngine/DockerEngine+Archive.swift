@@ -47,7 +47,7 @@ extension DockerEngine {
     await archive?.add(record)
   }
 
-  private static var wallClockMilliseconds: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
+  static var wallClockMilliseconds: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
 
   /// Nil unless the container has exited.
   private func record(

@@ -10,6 +10,8 @@ struct LogSpan {
   /// Inclusive.
   var untilNanoseconds: Int64?
   var follows = false
+  /// Whether an engine that loses followed lines in a rotation is polled instead.
+  var mayPoll = false
 }
 
 extension DockerEngine {

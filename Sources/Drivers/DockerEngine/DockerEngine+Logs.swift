@@ -163,6 +163,9 @@ extension DockerEngine {
   {
     do {
       if !log.isArchived, let details = try await details(of: log.container) {
+        if span.follows, span.mayPoll, try await !followsAcrossRotations() {
+          return try await poll(details, of: log.task, span, deliver)
+        }
         return try await read(details, span, deliver)
       }
     } catch DockerError.refused(_, let status, _) where status == 404 || status == 409 {
@@ -205,8 +208,12 @@ private struct TaskLog: Sendable {
 
 extension LogQuery {
   fileprivate var span: LogSpan {
-    LogSpan(
+    var span = LogSpan(
       tail: tail, sinceNanoseconds: sinceNanoseconds, untilNanoseconds: untilNanoseconds, follows: follows)
+    // Telemetry follows every task all the time, and an idle task must cost nothing.
+    if case .task = scope { return span }
+    span.mayPoll = true
+    return span
   }
 }
 

@@ -111,7 +111,7 @@ package final class EngineClient: Sendable {
     return try await self.http.execute(http, deadline: .distantFuture)
   }
 
-  private func offeredVersions() async throws -> ClosedRange<EngineVersion> {
+  func offeredVersions() async throws -> ClosedRange<EngineVersion> {
     if let known = versions.withLock({ $0 }) { return known }
     let request = EngineRequest(.get, "/version", what: "ask for its version")
     let response = try await translated { try await self.execute(request, prefix: "") }
