@@ -19,6 +19,7 @@ from labs import Flavour
 
 WORK = lab.DIRECTORY / "inspected"
 CONTENT = "A=placeholder\n"
+PASSWORD = "0123456789abcdef"
 PLONE = "examples/plone/stack.yml"
 EXAMPLE_VARIABLES = {
     "ACME_AUTHORITY": str(WORK / "content"),
@@ -36,8 +37,22 @@ EXAMPLE_VARIABLES = {
     "STACK_NAME": "site",
 } | dict.fromkeys(
     "DB_PASSWORD PLONE_ADMIN_PASSWORD PLONE_BACKUP_PASSPHRASE PLONE_DB_PASSWORD POSTGRES_PASSWORD SECRET_KEY".split(),
-    "0123456789abcdef",
+    PASSWORD,
 )
+# The Plone example makes these secrets from variables.
+PLONE_SECRETS = {
+    "SECRET_BACKUP_PASSPHRASE_FILE": PASSWORD,
+    "SECRET_DB_PASSWORD_FILE": PASSWORD,
+    "SECRET_PGPASS_FILE": f"db:5432:plone:plone:{PASSWORD}",
+}
+
+ON_ONE_NODE = "{deploy: {placement: {constraints: [node.hostname == a]}}}"
+# The edits that the refusals of these public files ask for.
+OVERRIDES = {
+    "heaton-adguard.yml": "services: {adguard: {network_mode: !reset null}}",
+    "wordbook.yml": "volumes: {uploads: {x-disposable: true}}",
+    "zenstats.yml": f"services: {{traefik: {ON_ONE_NODE}, web: {ON_ONE_NODE}}}",
+}
 
 
 @dataclass
@@ -56,7 +71,7 @@ pytestmark = [pytest.mark.full, pytest.mark.lab(Drained())]
 
 def run(variables, *arguments):
     settings = [f"{name}={value}" for name, value in variables.items()]
-    return lab.complete(("exec", "c", "env", *settings, "tercet", *map(str, arguments)), (0, 1, 2))
+    return lab.complete(("exec", "a", "env", *settings, "tercet", *map(str, arguments)), (0, 1, 2))
 
 
 def parse(text):
@@ -83,10 +98,14 @@ def hidden_values(masked, revealed):
     return {variable[1]: text.replace("$$", "$")}
 
 
-def check_round_trip(stack):
+def check_round_trip(stack, contents=None):
+    """`contents` has the secrets whose content is not the usual one, by variable."""
     masked = cluster.tercet("inspect", stack).stdout
     revealed = cluster.tercet("inspect", stack, "--reveal").stdout
     values = hidden_values(parse(masked), parse(revealed))
+    for name, content in (contents or {}).items():
+        values[name] = WORK / name
+        values[name].write_text(content)
     (WORK / "inspected.yml").write_text(masked)
     plan = run(values, "plan", WORK / "inspected.yml", "--resolve-image", "never", "--json")
     if plan.returncode != 0:
@@ -103,26 +122,26 @@ def write_named_files(file):
 
 
 def write_file(path):
-    check(path.resolve().is_relative_to(WORK), f"{path} is in the test's directory")
+    if not path.resolve().is_relative_to(WORK):
+        raise Failure(f"{path} is outside the test's directory")
     path.resolve().parent.mkdir(parents=True, exist_ok=True)
     path.resolve().write_text(CONTENT)
 
 
-def deploy(stack, files, variables):
-    """Creates the secrets and paths that the files expect. Returns the refusal, or None."""
+def deploy(stack, files, variables, *options):
+    """Creates the secrets and paths that the files expect."""
     for file in files:
         write_named_files(file)
     arguments = ["deploy", "--detach", "--resolve-image", "never", *(f"--compose-file={file}" for file in files), stack]
-    while (result := run(variables, *arguments)).returncode != 0:
+    while (result := run(variables, *arguments, *options)).returncode != 0:
         secrets = re.findall(r"create it with `tercet (secret|config) create (\S+) FILE`", result.stderr)
         paths = [Path(path) for path in re.findall(rf"{WORK}/[\w./-]*\w", result.stderr) if not Path(path).exists()]
         if not secrets and not paths:
-            return result.stderr
+            raise Failure(f"{files[-1].name} does not deploy:\n{result.stderr}")
         for kind, name in secrets:
             cluster.tercet(kind, "create", name, str(WORK / "content"))
         for path in paths:
             path.mkdir(parents=True, exist_ok=True)
-    return None
 
 
 def remove(stack):
@@ -136,6 +155,8 @@ def test_examples(running_lab):
     for directory in "examples", "providers":
         shutil.copytree(lab.EXAMPLES.parent / directory, root / directory)
     shutil.copy(Path(__file__).parents[1] / "site/public/generated.yml", root / "examples/plone")
+    # No registry is in reach for the base image.
+    (root / "examples/django/Dockerfile").write_text("FROM scratch\nCOPY Dockerfile /\n")
     examples = [
         ["examples/shop/stack.yml"],
         ["examples/django/compose.yaml", "examples/django/tercet.yaml"],
@@ -150,9 +171,9 @@ def test_examples(running_lab):
     examples += [[PLONE, file] for file in sorted(files) if not any(file in example for example in examples)]
     for example in examples:
         say(" ".join(example))
-        refusal = deploy("site", [root / file for file in example], EXAMPLE_VARIABLES)
-        check(refusal is None, f"the example deploys {refusal or ''}")
-        check_round_trip("site")
+        options = ["--build"] if "django" in example[0] else []
+        deploy("site", [root / file for file in example], EXAMPLE_VARIABLES, *options)
+        check_round_trip("site", PLONE_SECRETS if PLONE in example else None)
         remove("site")
 
 
@@ -162,15 +183,15 @@ def public_stacks(pytestconfig, running_lab):
 
 
 def test_public_stacks(public_stacks):
-    deployed = []
-    for file in sorted(public_stacks.glob("*.yml")):
+    files = sorted(public_stacks.glob("*.yml"))
+    check(files, f"the directory has {len(files)} stack files")
+    for file in files:
         stack, listing = file.stem.replace(".", "-"), file.with_suffix(".env")
         lines = listing.read_text().splitlines() if listing.exists() else []
-        refusal = deploy(stack, [file], dict(line.split("=", 1) for line in lines if "=" in line))
-        if refusal is not None:
-            say(f"{file.name} does not deploy:\n{refusal}")
-            continue
+        parts = [file]
+        if file.name in OVERRIDES:
+            parts.append(file.with_suffix(".override"))
+            parts[-1].write_text(OVERRIDES[file.name])
+        deploy(stack, parts, dict(line.split("=", 1) for line in lines if "=" in line))
         check_round_trip(stack)
         remove(stack)
-        deployed.append(file.name)
-    check(deployed, f"{len(deployed)} files deploy")
