@@ -50,7 +50,7 @@ public struct NodeUsage: Hashable, Codable, Sendable {
     /// The mean time to the response's header of the latest responses, at most 5 s of them, that have passed
     /// this node; missing before the first.
     public var responseMilliseconds: Int?
-    /// Without streams and uploads. This key and the next are missing from version 0.6.0.
+    /// Without streams, uploads and 503s. This key and the next are missing from version 0.6.0.
     public var responseTimes: ResponseTimes? = ResponseTimes()
     /// The requests that wait for their response's header now.
     public var requestsInFlight: Int? = 0

@@ -35,6 +35,16 @@ struct TimingTests {
     }
   }
 
+  @Test("a route without tasks has no response times")
+  func refused() async throws {
+    try await ProxyNode.run(1) { nodes in
+      try await nodes[0].publish([])
+      #expect(try await nodes[0].visit().request().status == 503)
+      let timings = try await nodes[0].balancer.traffic().timings
+      #expect(timings["shop_web"] == RouteTiming())
+    }
+  }
+
   @Test("streams and downloads are not in flight, and a replaced worker's requests still are")
   func longLived() async throws {
     try await ProxyNode.run(1) { nodes in

@@ -8,7 +8,7 @@
 // |---|---|---|
 // | `open` | its arrival | All requests |
 // | Rounded milliseconds | its response's header | The timed requests |
-// | Empty | its response's header | Streams and uploads |
+// | Empty | its response's header | Streams, uploads and refusals |
 
 extension Rendering {
   static let timingTableName = "tercet:timing"
@@ -30,11 +30,12 @@ extension Rendering {
     }
   }
 
-  /// Sets `txn.wait` to the milliseconds until the response's header, except for streams and uploads.
+  /// Sets `txn.wait` to the milliseconds until the response's header, except for streams, uploads and refusals.
+  /// The quick 503 for a service without tasks would make that service look fast.
   @Lines var measureWait: [String] {
     "http-request set-var(txn.is_upload) bool(1) if { req.hdr_val(content-length) gt \(Self.uploadBytes) }"
     "http-response set-var(txn.wait) date(0,ms),sub(txn.began) "
-      + "unless { var(txn.is_upload) -m found } || \(Self.isStream)"
+      + "unless { var(txn.is_upload) -m found } || { status 503 } || \(Self.isStream)"
   }
 
   /// For a relay.
