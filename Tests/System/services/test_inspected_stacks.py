@@ -108,6 +108,10 @@ def check_round_trip(stack, contents=None):
         values[name].write_text(content)
     (WORK / "inspected.yml").write_text(masked)
     plan = run(values, "plan", WORK / "inspected.yml", "--resolve-image", "never", "--json")
+    # A database's parameters come into force once Postgres has accepted them, which may have happened meanwhile.
+    if plan.returncode != 0 and cluster.tercet("inspect", stack).stdout != masked:
+        check_round_trip(stack, contents)
+        return
     if plan.returncode != 0:
         raise Failure(f"the plan of {stack} exits with {plan.returncode}:\n{plan.stdout}{plan.stderr}\n{masked}")
     check(json.loads(plan.stdout)["changes"] == [], f"the plan of {stack} finds no change, with {len(values)} values")
