@@ -56,7 +56,7 @@ struct EffectTests {
     try scene.deploy(file: file, as: "t")
     let revision = scene.view.state.appliedIndex
     try scene.update("/services/t_web", Self.replicas(1, 3))
-    try scene.deploy(file: file, as: "t")
+    try scene.deploy(file: file, as: "t", expecting: .unchanged)
     scene.deployment = StackDeployment(stack: "t", start: 1)
     try scene.update("/services/t_web", omittingReplicas)
     #expect(try scene.service("t/web").mode == .replicated(3))

@@ -145,7 +145,7 @@ struct ReadBackTests {
     let deployed = try #require(try scene.read("/services/t_web")["Spec"])
     #expect(deployed.container?["Env"]?.texts == ["A=3"] && deployed.container?["Image"]?.text == "web:2")
     #expect(deployed.container?["Secrets"] == nil && deployed.values("UpdateConfig/Parallelism") == ["1"])
-    #expect(deployed.values("Mode/Replicated/Replicas") == ["1"])
+    #expect(deployed.values("Mode/Replicated/Replicas") == ["5"], "the file names no replicas")
   }
 
   @Test("a reader does not find a password that an update has hidden")

@@ -69,13 +69,13 @@ extension Scene {
   }
 
   /// As `tercet deploy` does.
-  mutating func deploy(file: String, as stack: String) throws {
+  mutating func deploy(file: String, as stack: String, expecting outcome: Outcome = .accepted) throws {
     let surroundings = StackFile.Surroundings(readFile: { path in
       FileManager.default.contents(atPath: path).map { Array($0) }
     })
     let read = try StackFile.parse(
       text: file, fileName: "stack.yml", stackName: stack, surroundings: surroundings)
-    apply(.deploy(read.0))
+    apply(.deploy(read.0), expecting: outcome)
   }
 
   func service(_ name: String) throws -> Service {

@@ -57,11 +57,11 @@ struct Scene {
     apply(.assign(remove: [], add: tasks))
   }
 
-  mutating func apply(_ intents: Intent...) {
+  mutating func apply(_ intents: Intent..., expecting expected: Outcome = .accepted) {
     for intent in intents {
       let proposal = Proposal(request: nil, origin: "test", wallClockMilliseconds: 86_400_000, intent: intent)
       let outcome = view.state.apply(proposal, at: view.state.appliedIndex + 1).outcome
-      #expect(outcome == .accepted)
+      #expect(outcome == expected)
     }
   }
 

@@ -52,6 +52,9 @@ extension Breach {
     Breach("a service's replicas stay within their limit") {
       $0.services[shopWeb]?.specification.mode = .replicated(-1)
     },
+    Breach("a deploy has settled a service's number of replicas") {
+      $0.services[shopWeb]?.specification.replicaOrigin = .unstated
+    },
     Breach("a service's revisions are sorted, each number once") {
       $0.services.update(shopWeb) { $0.revisions += $0.revisions }
     },
