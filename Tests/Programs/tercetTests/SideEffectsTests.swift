@@ -114,18 +114,4 @@ struct SideEffectsTests {
     #expect(goal.progress(in: report) == .done)
     #expect(goal.remaining(in: report).joined().contains("when Docker on node b answers"))
   }
-
-  @Test(
-    "a restore's message gives the time of its data",
-    arguments: [
-      ("backup 1F restored; last commit at 2027-01-04 03:47:03.937767+00; from a/b", 1_799_034_423_937),
-      ("backup 1F restored; state of 2027-01-04 03:47:03.000+00", 1_799_034_423_000),
-      ("state of 2027-01-04 03:47:03.100+00; backup 1 restored into /a", 1_799_034_423_100),
-      ("backup 1 restored", nil),
-    ] as [(String, Int64?)])
-  func restoredTime(message: String, time: Int64?) {
-    let result = BackupStatus.Result(
-      id: 1, node: "a", startedMilliseconds: 0, endedMilliseconds: 0, outcome: .succeeded, message: message)
-    #expect(result.restoredMilliseconds == time)
-  }
 }

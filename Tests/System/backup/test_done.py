@@ -1,7 +1,9 @@
 """A command that stops or starts tasks is done when they serve, and names what remains."""
 
 import json
+import re
 import time
+from datetime import datetime
 
 import lab
 import pytest
@@ -12,6 +14,13 @@ from volume_lab import IMAGE, PORT, shared_lab, tercet
 pytestmark = pytest.mark.full
 
 SLOW_START = ["sh", "-c", f"trap exit TERM; busybox sleep 8; httpd -f -p {PORT} -h /srv & wait"]
+
+
+def restored_time(text):
+    """In seconds since 1970."""
+    found = re.search(r"(?:state of|last commit at) (\S+ \S+\+00)", text)
+    check(found, f"the output has the restored time ({text})")
+    return datetime.fromisoformat(found[1]).timestamp()
 
 
 def result(*arguments):
@@ -37,13 +46,13 @@ def test_restore_is_done_when_it_serves(site):
 
     restored = result("backup", "restore", site.volume, "--in-place", "--confirm", site.volume)
     check(site.write(site.node()), "the store serves when the joint restore is done")
-    check(began <= restored["restoredMilliseconds"] / 1000 <= ended, f"the time is that of the backup ({restored})")
+    check(began <= restored_time(restored["restored"]) <= ended, f"the time is that of the backup ({restored})")
     check(shop.query("TABLE files") == ["a"], "the rows are those of that time")
 
     tercet("backup", "create", shop.name)
     output = tercet("backup", "restore", shop.name, "--in-place", "--confirm", shop.name)
     check(site.write(site.node()), "the store serves when the database's restore is done")
-    check("restored the state of 20" in output, f"the text has the time ({output})")
+    check(restored_time(output) >= began, f"the text has the time ({output})")
 
     site.rest["x-databases"][shop.name]["parameters"] = {"shared_buffers": "48MB"}
     output = site.deploy()

@@ -79,10 +79,7 @@ struct Change {
     let warnings = errors + goal.warnings(in: report) + (goal.sequel?.warnings(in: report) ?? [])
     StandardError.warn(warnings.map { DeployWarning(.observedFault, $0) })
     result.add(warnings: warnings)
-    result.restoredMilliseconds = goal.restoredMilliseconds(in: report) ?? result.restoredMilliseconds
-    if let time = result.restoredMilliseconds, !cluster.json {
-      Terminal.standardOutput.line("restored the state of \(ClockTime.text(time))")
-    }
+    result.restored = goal.restored(in: report) ?? result.restored
     if let sideEffects {
       do {
         report = try await wait.wait(for: sideEffects, since: start, after: report, began: began)
@@ -122,12 +119,11 @@ struct Change {
   ///   - start: the entry of the first change.
   ///   - warnings: those that it has printed already.
   func finish(
-    with goal: some Goal, since start: UInt64? = nil, warnings: [String] = [],
-    restoredMilliseconds: Int64? = nil
+    with goal: some Goal, since start: UInt64? = nil, warnings: [String] = [], restored: String? = nil
   ) async throws {
     var result = ChangeReport(index: goal.index, outcome: .accepted, result: "unfinished")
     result.add(warnings: warnings)
-    result.restoredMilliseconds = restoredMilliseconds
+    result.restored = restored
     do {
       try await conclude(goal, since: start, &result)
     } catch {
@@ -188,8 +184,8 @@ struct ChangeReport: Encodable {
   var images: [ImagePush.Report]?
   /// The work that is left; missing if there is none.
   var remaining: [String]?
-  /// The time of the data that a restore or a copy has brought back, since 1970.
-  var restoredMilliseconds: Int64?
+  /// The result of a restore or a copy, which names the time of the data.
+  var restored: String?
   /// See `Change.announcement`.
   var repeated: Bool?
 

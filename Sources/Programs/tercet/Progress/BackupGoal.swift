@@ -45,9 +45,9 @@ struct BackupGoal: Goal {
   }
 
   /// A volume and its database are restored to the volume's time.
-  func restoredMilliseconds(in report: ProgressReport) -> Int64? {
+  func restored(in report: ProgressReport) -> String? {
     guard let restore = status(in: report)?.lastRestore, restore.id == index else { return nil }
-    return restore.restoredMilliseconds
+    return restore.message
   }
 
   private func result(in report: ProgressReport) -> BackupStatus.Result? {
@@ -113,17 +113,7 @@ struct CopyGoal: Goal {
     return [.init(name: database, text: result.hasSucceeded ? result.message : "failed")]
   }
 
-  func restoredMilliseconds(in report: ProgressReport) -> Int64? {
-    report.databases.first { $0.name == database }?.lastRestore?.restoredMilliseconds
-  }
-}
-
-extension BackupStatus.Result {
-  /// The time of a restore's data, since 1970. Nil if a node of 0.6.0 has not stated it.
-  var restoredMilliseconds: Int64? {
-    guard case .date(let milliseconds)? = RestoredTime.text(in: message).flatMap(TimeArgument.init) else {
-      return nil
-    }
-    return milliseconds
+  func restored(in report: ProgressReport) -> String? {
+    report.databases.first { $0.name == database }?.lastRestore?.message
   }
 }

@@ -27,8 +27,8 @@ protocol Goal: Sendable {
   func warnings(in report: ProgressReport) -> [String]
   /// The work that is left when the goal is reached, such as a database's pending restart.
   func remaining(in report: ProgressReport) -> [String]
-  /// The time of the data that it has restored, since 1970.
-  func restoredMilliseconds(in report: ProgressReport) -> Int64?
+  /// The result of its restore, which names the time of the data.
+  func restored(in report: ProgressReport) -> String?
   /// A further goal that depends on others, such as an issuer. The command gives it some time, and succeeds anyway.
   var sequel: (any Goal)? { get }
   /// A longer limit for the whole wait, if the report shows slow work; nil keeps the limit.
@@ -41,7 +41,7 @@ extension Goal {
   func startingServices(in report: ProgressReport) -> [ServiceStatus] { [] }
   func warnings(in report: ProgressReport) -> [String] { [] }
   func remaining(in report: ProgressReport) -> [String] { [] }
-  func restoredMilliseconds(in report: ProgressReport) -> Int64? { nil }
+  func restored(in report: ProgressReport) -> String? { nil }
   func timeLimit(in report: ProgressReport) -> TimeLimit? { nil }
   var sequel: (any Goal)? { nil }
   func urls(in report: ProgressReport) -> [String]? { nil }

@@ -65,7 +65,7 @@ final class Restoration {
       sideEffects: effects)
     try await change.finish(
       with: goal(subject.index), since: start, warnings: warnings,
-      restoredMilliseconds: subject.backup.lastRestore?.restoredMilliseconds)
+      restored: subject.backup.lastRestore?.message)
   }
 
   /// The backup that a volume's present data was restored from.
