@@ -68,7 +68,7 @@ struct VolumeRestore: Sendable {
       }
       if !request.isInPlace { message += " into \(directory.restored)" }
       // Scripts read the directory from the message's end.
-      message = [RestoredTime.state.phrase(utcText(milliseconds: point.milliseconds)), message]
+      message = [FailureText("state of " + utcText(milliseconds: point.milliseconds)), message]
         .joined(separator: "; ")
     }
     var outcome = BackupOutcome(.succeeded, message)

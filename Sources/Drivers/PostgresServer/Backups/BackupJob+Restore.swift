@@ -83,9 +83,9 @@ extension BackupJob {
     let server = replay.server
     let end = try checkEnd(of: replay, in: scratch, catalog[backup.stanza], from: backup, proof: proof)
     let time =
-      end.lastCommit.map(RestoredTime.lastCommit.phrase)
-      ?? RestoredTime.state.phrase(utcText(milliseconds: backup.ended * 1_000))
-    var notes: [FailureText] = [time, end.warning].compactMap(\.self)
+      end.lastCommit.map { "last commit at \($0)" }
+      ?? "state of \(utcText(milliseconds: backup.ended * 1_000))"
+    var notes: [FailureText] = [FailureText(time), end.warning].compactMap(\.self)
     notes += try checkDatabase(of: scratch, server, lastCommit: end.lastCommit)
     if let note = try scratch.mergeTablespaces(server, progress: progress) { notes.append(FailureText(note)) }
     if isDrill {
