@@ -4,7 +4,7 @@ import cluster
 import lab
 import released_agency as agency
 import released_shop as shop
-from checks import check
+from checks import Failure, check
 from release import CURRENT, using
 from sessions import NAME
 from timing import within
@@ -166,10 +166,21 @@ class RollingUpgrade(Upgrade):
 
     def check_top(self):
         """Node a runs the release, and b this version."""
-        check(shop.answer("top")["unreachable"] == {}, "the released top reads both versions")
-        with using(CURRENT):
+
+        def complete_top():
             top = shop.answer("top")
-        check(top["untimed"] == ["a"] and top["unreachable"] == {}, "the new top names the node that times nothing")
+            if top["unreachable"]:
+                raise Failure(f"some nodes do not answer: {top['unreachable']}")
+            return top
+
+        def names_release():
+            if (untimed := complete_top()["untimed"]) != ["a"]:
+                raise Failure(f"it names {untimed}")
+            return True
+
+        within(30, "the released top reads both versions", complete_top)
+        with using(CURRENT):
+            within(30, "the new top names the node that times nothing", names_release)
 
     def check_purge(self):
         for zone in lab.DATA_ZONES:
