@@ -93,9 +93,9 @@ extension DockerEngine {
           let isNewTask = tasks.insert(log.task).inserted
           guard containers.insert(log.container).inserted else { continue }
           if !log.isArchived {
-            group.addTask { [self] in try await send(log, query.span, deliver) }
+            group.addTask { [self] in try await send(log, query.span, to: deliver) }
           } else if isNewTask {
-            try await send(log, query.span, deliver)
+            try await send(log, query.span, to: deliver)
           }
         }
         if case .task = query.scope { break }
@@ -133,7 +133,7 @@ extension DockerEngine {
   }
 
   /// Delivers one task's log: in batches, or line by line while it is followed.
-  private func send(_ log: TaskLog, _ span: LogSpan, _ deliver: Deliver) async throws {
+  private func send(_ log: TaskLog, _ span: LogSpan, to deliver: Deliver) async throws {
     var batch: [LogLine] = []
     var bytes = 0
     var failure: (any Error)?
@@ -158,7 +158,7 @@ extension DockerEngine {
     if let failure { try await deliver(.missing(log.task, failure)) }
   }
 
-  private func read(_ log: TaskLog, _ span: LogSpan, _ deliver: (LogLines.Line) async throws -> Void)
+  private func read(_ log: TaskLog, _ span: LogSpan, to deliver: (LogLines.Line) async throws -> Void)
     async throws
   {
     do {
