@@ -43,8 +43,9 @@ extension EpisodeDrawing {
   /// The episodes that every run with shared volumes has, besides those that it draws like any other.
   var sharingEpisodes: [Episode] {
     guard site.has(.sharing) else { return [] }
-    let conversions: [SharingRequest] =
-      sharesLater ? [dice.pick([.share, .restoreBefore], "conversion")] : []
+    // A restore to before the sharing includes the sharing, and needs many steps to succeed.
+    let weighted: [SharingRequest] = [.share, .restoreBefore, .restoreBefore, .restoreBefore]
+    let conversions = sharesLater ? [dice.pick(weighted, "conversion")] : []
     let requests = conversions + [dice.pick([.attach, .attach, .delete, .delete, .detach], "second volume")]
     let asked = requests.compactMap { request -> Episode? in
       guard !dice.isOne(in: 3, "undisturbed \(request.rawValue)") else { return episode(around: request) }
