@@ -17,7 +17,7 @@ struct LogSpan {
 extension DockerEngine {
   /// Reads one container's log from the engine.
   func read(
-    _ container: ContainerDetails, _ span: LogSpan, _ deliver: (LogLines.Line) async throws -> Void
+    _ container: ContainerDetails, _ span: LogSpan, to deliver: (LogLines.Line) async throws -> Void
   ) async throws {
     let body = try await client.stream(request(container, span))
     var lines = LogLines()

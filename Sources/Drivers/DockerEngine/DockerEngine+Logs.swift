@@ -166,7 +166,7 @@ extension DockerEngine {
         if span.follows, span.mayPoll, try await !followsAcrossRotations() {
           return try await poll(details, of: log.task, span, deliver)
         }
-        return try await read(details, span, deliver)
+        return try await read(details, span, to: deliver)
       }
     } catch DockerError.refused(_, let status, _) where status == 404 || status == 409 {
       // It was removed since the listing.

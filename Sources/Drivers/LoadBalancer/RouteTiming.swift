@@ -1,4 +1,4 @@
-/// How long the HTTP requests of one route have waited at one worker, since that worker started.
+/// The response times of one route's HTTP requests in one HAProxy process, since that process started.
 package struct RouteTiming: Hashable, Sendable {
   enum Arrival: String {
     /// From a client. Each request enters at exactly one node.

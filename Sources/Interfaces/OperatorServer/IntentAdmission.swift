@@ -30,7 +30,7 @@ extension Stack {
   /// An earlier client sends the label without the routes, which would take the site offline.
   fileprivate var unreadRoute: String? {
     let label = ServiceLabel.route.rawValue
-    let service = services.first { $0.routes.isEmpty && $0.labels[label]?.contains(":") == true }
+    let service = services.first { $0.routes.isEmpty && ($0.labels[label] ?? "").contains(":") }
     return service.map {
       "service \($0.name.prefix(63)): this client does not know `\(label)`; upgrade `tercet`"
     }
@@ -41,7 +41,7 @@ extension Stack {
   fileprivate var unreadCommand: String? {
     for service in services where service.updateCommands == nil {
       for stage in UpdateCommands.Stage.allCases
-      where service.labels[stage.label]?.allSatisfy(\.isWhitespace) == false {
+      where !(service.labels[stage.label] ?? "").allSatisfy(\.isWhitespace) {
         return
           "service \(service.name.prefix(63)): this client does not know `\(stage.label)`; upgrade `tercet`"
       }

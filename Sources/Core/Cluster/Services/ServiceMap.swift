@@ -19,7 +19,7 @@ extension ServiceMap {
   /// - Parameter stack: its services are left out.
   public func using(_ id: SecretID, besides stack: String? = nil) -> [ServiceName] {
     filter { name, service in
-      name.stack != stack && service.specification.template.secrets?.contains { $0.id == id } == true
+      name.stack != stack && (service.specification.template.secrets ?? []).contains { $0.id == id }
     }.map(\.0)
   }
 

@@ -68,7 +68,7 @@ struct ClusterImport {
     try await revokeForgottenOperators(progress: progress)
     try await SecretUploads.withdrawingOnFailure(client) { uploads in
       // Before they exist, so that no deployer can mount one meanwhile.
-      for secret in export.secrets where export.withheldSecrets?.contains(secret.id) == true {
+      for secret in export.secrets where (export.withheldSecrets ?? []).contains(secret.id) {
         try await uploads.add(secret, isWithheld: true)
       }
       try await setUpCluster(progress: progress)

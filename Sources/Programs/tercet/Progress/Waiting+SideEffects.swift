@@ -7,8 +7,8 @@ extension Waiting {
   /// Waits until the services and databases that a command has stopped or started are ready.
   ///
   /// - Parameters:
-  ///   - start: the entry that began the command's work.
-  ///   - report: the report in which that work has ended.
+  ///   - start: the command's first log entry.
+  ///   - report: the report in which the command's own goal is reached.
   ///   - began: when the command began to wait. Its timeout counts from then.
   /// - Returns: the last report.
   /// - Throws: `CommandFailure` if a service that served before does not return.
