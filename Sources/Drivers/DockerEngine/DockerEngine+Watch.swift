@@ -133,6 +133,8 @@ extension DockerEngine {
   private var eventsRequest: EngineRequest {
     let kinds = [
       "create", "start", "die", "oom", "destroy", "rename", "pause", "unpause", "health_status",
+      // Docker 20.10 sends `die` before its list shows the exit.
+      "stop",
       // The end of each health check, so that progress is watched from the first one that fails.
       "exec_die",
     ]

@@ -74,7 +74,7 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
     return status.hasSuffix("(health: starting)") ? .starting : .unchecked
   }
 
-  /// An observation from the list alone, for a container that cannot be inspected. It lacks the start time
+  /// An observation from the list alone, for a container that is not inspected. It lacks the start time
   /// and the last output.
   func outline(_ task: TaskID) -> ContainerObservation {
     let condition: ContainerObservation.Condition =

@@ -71,8 +71,13 @@ actor Inventory {
   }
 
   /// Empty when nothing changed since the last time.
+  ///
+  /// The engine locks a container while it starts it, and while it cleans up after its exit. An inspection would wait for
+  /// that, and so would the report about all other containers. The list needs no lock, so a container that is being started
+  /// or stopped is inspected only when the list shows the result.
   func refreshed() async throws -> [Observation] {
-    let stale = staleContainers
+    let stopping = await engine.archive?.stopping ?? []
+    let stale = staleContainers.subtracting(stopping)
     let all = isAllStale
     staleContainers = []
     isAllStale = false
@@ -84,7 +89,11 @@ actor Inventory {
     let listed = try await engine.containers(matching: ["\(Labels.cluster)=\(engine.cluster)"])
     for summary in listed where summary.isOfTask {
       guard let task = Labels.taskID(summary.labels[Labels.task]) else { continue }
-      if let known = seen[summary.id], known.condition == summary.condition, !stale.contains(summary.id),
+      if summary.state == "created" {
+        let inspection = Inspection(observation: summary.outline(task))
+        next[summary.id] = Seen(condition: summary.condition, inspection: inspection)
+      } else if let known = seen[summary.id], known.condition == summary.condition,
+        !stale.contains(summary.id),
         !all || summary.state == "exited" && !known.isGuessed
       {
         next[summary.id] = known

@@ -1,0 +1,81 @@
+import Cluster
+import Foundation
+import Logging
+import Testing
+import Timing
+
+@testable import DockerEngine
+
+extension RealContainers {
+  /// Only an inspection tells a container's present name, so a renamed container shows whether it was inspected.
+  @Suite("containers that the engine may have locked")
+  struct Locked {
+    @Test("a created container is reported from the list, and inspected once it runs")
+    func starting() async throws {
+      try await Lab.with { lab in
+        var launch = lab.launch(1, "sleep 1000")
+        launch.networks = []
+        var body = ContainerBody(launch)
+        body.hostConfig.networkMode = "none"
+        let create = EngineRequest(.post, "/containers/create", query: ["name": lab.stack], what: "make it")
+        try await lab.engine.client.send(create.body(body)).accept()
+        let inventory = Inventory(engine: lab.engine, memoryLimit: MemoryLimitWatch())
+        let created = try #require(try await inventory.changedContainer())
+        #expect(created.condition == .created)
+        #expect(created.name == launch.task.containerName)
+
+        try await lab.post("/containers/\(created.container)/start")
+        let running = try #require(try await inventory.changedContainer())
+        #expect(running.condition == .running)
+        #expect(running.name == lab.stack)
+      }
+    }
+
+    @Test("a container that is being stopped is inspected only once the list shows its exit")
+    func stopping() async throws {
+      try await Lab.with { lab in
+        let launch = lab.launch(1, "sleep 1000")
+        #expect(await lab.engine.perform(runTask: launch) == .done)
+        let engine = DockerEngine(
+          socket: lab.fixture.socket, cluster: lab.cluster, node: "a", logger: Logger(label: "test"),
+          tasks: (try lab.shareDirectory().path, "secret"))
+        let outcome = await Task { try await stop(in: lab, observedBy: engine) }.result
+        try await engine.shutdown()
+        try outcome.get()
+      }
+    }
+
+    private func stop(in lab: Lab, observedBy engine: DockerEngine) async throws {
+      let inventory = Inventory(engine: engine, memoryLimit: MemoryLimitWatch())
+      let container = try #require(try await inventory.changedContainer()).container
+      await engine.archive?.beginStop(of: container)
+      try await lab.post("/containers/\(container)/rename", query: ["name": lab.stack])
+      await inventory.invalidate(container)
+      #expect(try await inventory.changedContainer() == nil)
+
+      try await lab.post("/containers/\(container)/stop", query: ["t": "0"])
+      var exited: ContainerObservation?
+      try await eventually("the exit is reported") {
+        exited = try await inventory.changedContainer()
+        return exited != nil
+      }
+      #expect(exited?.name == lab.stack)
+      #expect(try #require(exited).hasExited)
+    }
+  }
+}
+
+extension Inventory {
+  /// The only container; nil if the refresh has found no change of it.
+  fileprivate func changedContainer() async throws -> ContainerObservation? {
+    for case .containers(let containers) in try await refreshed() { return containers.first }
+    return nil
+  }
+}
+
+extension Lab {
+  fileprivate func post(_ path: String, query: KeyValuePairs<String, String> = [:]) async throws {
+    let request = EngineRequest(.post, path, query: query, what: "change the container")
+    try await engine.client.send(request.timeout(.seconds(60))).accept()
+  }
+}
