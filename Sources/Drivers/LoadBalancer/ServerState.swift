@@ -20,6 +20,9 @@ public struct ServerState: Hashable, Sendable {
   /// have no port to check.
   public var isServing: Bool { (status.hasPrefix("UP") && passedCheck) || status == "no check" }
 
+  /// It is new or was reloaded, and HAProxy is about to check it. That takes up to `max-spread-checks`.
+  public var awaitsFirstCheck: Bool { status.hasPrefix("UP") && !passedCheck && secondsSinceChange <= 1 }
+
   /// Its checks get no connection.
   public var isDown: Bool { status.hasPrefix("DOWN") }
 

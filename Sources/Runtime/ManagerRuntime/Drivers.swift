@@ -153,11 +153,13 @@ public struct Drivers: Sendable {
     while !Task.isCancelled {
       let seen: Observation
       var isSettled = true
+      var isCheckDue = false
       do {
         let servers = try await balancer.servers()
         seen = .balancer(await balancer.observation(of: servers))
         // A port may stay closed for good.
         isSettled = servers.allSatisfy { $0.isServing || $0.secondsSinceChange > 60 }
+        isCheckDue = servers.contains(where: \.awaitsFirstCheck)
       } catch {
         seen = .unavailable(.balancer, reason: "\(error)")
       }
@@ -166,7 +168,8 @@ public struct Drivers: Sendable {
       // The next round repeats it if HAProxy is reloading.
       if (try? await balancer.closeStaleSessions()) == true { isSettled = false }
       // A rollout waits for servers that are not up yet, and sessions wait for a silent peer.
-      await balancerPause.sleep(for: .milliseconds(isSettled ? 2_000 : 100))
+      let usualMilliseconds = isSettled ? 2_000 : 100
+      await balancerPause.sleep(for: .milliseconds(isCheckDue ? 20 : usualMilliseconds))
     }
   }
 }

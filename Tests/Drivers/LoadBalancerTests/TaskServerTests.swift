@@ -44,6 +44,21 @@ struct TaskServerTests {
     #expect(observation(rows) == BalancerObservation(serving: balancing.taskServers))
   }
 
+  @Test("only a new server without a result awaits its first check")
+  func firstCheck() {
+    func awaitsFirstCheck(status: String, check: String, ageSeconds: Int = 0) -> Bool {
+      var server = row("shop_web_80", "1_8080", status: status)
+      server.checkStatus = check
+      server.secondsSinceChange = ageSeconds
+      return ServerState.tasks(in: [server]).contains(where: \.awaitsFirstCheck)
+    }
+    #expect(awaitsFirstCheck(status: "UP 1/2", check: "INI"))
+    #expect(!awaitsFirstCheck(status: "UP", check: "L4OK"))
+    #expect(!awaitsFirstCheck(status: "DOWN", check: "L4CON"))
+    #expect(!awaitsFirstCheck(status: "no check", check: ""))
+    #expect(!awaitsFirstCheck(status: "UP 1/2", check: "L4CON", ageSeconds: 60))
+  }
+
   @Test("the first release's backends, which have the frontend's name, are understood")
   func firstRelease() {
     let rows = [row("shop_web_80", "1_8080"), row("shop_web_80", "2_8080", status: "DOWN")]
