@@ -55,6 +55,8 @@ extension FeatureLevel {
   public static let keepsManualScales = FeatureLevel(rawValue: 13)
   /// The uploads ahead of a deploy have a limit of their own, and can be withdrawn: `StoredSecret.Version.claims`.
   static let withdrawsUploads = FeatureLevel(rawValue: 13)
+  /// A restore reads the repository's copy of the primary's unfinished WAL segment.
+  static let restoresOpenSegments = FeatureLevel(rawValue: 13)
   /// A database can have a `ClientScope`.
   public static let scopesDatabaseClients = FeatureLevel(rawValue: 13)
   /// The rollback of a major upgrade replaces the stack's tasks and flushes its caches, as a restore does.

@@ -11,6 +11,7 @@ public protocol PlanningState {
   var sharedVolumes: SharedVolumeMap { get }
   var registryLogins: SortedMap<String, StackLogins> { get }
   var databases: DatabaseMap { get }
+  var restoresOpenSegments: Bool { get }
   var certificates: CertificateMap { get }
   var secrets: SecretMap { get }
   var purgers: SortedMap<String, Purger> { get }
@@ -35,6 +36,7 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
   package let sharedVolumes: SharedVolumeMap
   package let registryLogins: SortedMap<String, StackLogins>
   package let databases: DatabaseMap
+  package let restoresOpenSegments: Bool
   package let certificates: CertificateMap
   package let secrets: SecretMap
   package let purgers: SortedMap<String, Purger>
@@ -53,6 +55,7 @@ package struct StateExcerpt: PlanningState, Equatable, Sendable {
     sharedVolumes = state.sharedVolumes
     registryLogins = state.registryLogins
     databases = state.databases
+    restoresOpenSegments = state.restoresOpenSegments
     certificates = state.certificates
     secrets = state.secrets
     purgers = state.purgers

@@ -19,7 +19,7 @@ extension Steps {
     }
     var settings = ServerSettings(
       role: role, address: configuration.address, port: action.specification.port, directory: directory,
-      usesTLS: configuration.tls != nil, parameters: withArchiving(parameters, action.specification))
+      usesTLS: configuration.tls != nil, parameters: withArchiving(parameters, for: action))
     settings.logsLockWaits = LockLogging.isEnabled(in: data ?? directory.data)
     return settings
   }

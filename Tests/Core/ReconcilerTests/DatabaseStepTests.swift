@@ -39,10 +39,11 @@ struct DatabaseStepTests {
   }
 
   /// Node a is the primary, alone.
-  private mutating func bePrimary(of specification: DatabaseSpecification) {
+  private mutating func bePrimary(of specification: DatabaseSpecification, at level: FeatureLevel = .current)
+  {
     var node = Subject.described("a")
     node.runsDatabases = true
-    subject = Subject(managers: 3, node: node)
+    subject = Subject(managers: 3, node: node, clusterLevel: level)
     subject.commit(
       .register(node), .deploy(Stack(name: "data", databases: [specification])),
       step(1, .initializing(primary: "a")), step(2, .solo(primary: "a")))
@@ -73,6 +74,25 @@ struct DatabaseStepTests {
     #expect(subject.warnings == ["database db: restart the server"])
     see(.stopped)
     #expect(databaseSteps().map(\.step) == [.startPrimary(synchronousStandby: nil)])
+  }
+
+  @Test("a server relies on the copy of its open WAL segment only once every node can restore that")
+  mutating func openSegment() throws {
+    bePrimary(of: Self.database, at: .minimum)
+    func finishConfiguration() throws -> DatabaseAction {
+      let actions: [(id: Manager.ActionID, action: DatabaseAction)] = subject.takeActions().compactMap {
+        if case .database(let action) = $0.action { ($0.id, action) } else { nil }
+      }
+      #expect(actions.map(\.action.step) == [.configure(following: nil)])
+      let first = try #require(actions.first)
+      subject.finish(first.id, .done)
+      return first.action
+    }
+    let before = try finishConfiguration()
+    subject.commit(.raise(.current))
+    let after = try finishConfiguration()
+    #expect(!before.reliesOnOpenSegment && after.reliesOnOpenSegment)
+    #expect(databaseSteps().isEmpty)
   }
 
   @Test("a finished upgrade's old data is deleted only while the new data is seen to be intact")

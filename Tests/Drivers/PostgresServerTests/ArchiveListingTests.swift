@@ -53,6 +53,20 @@ struct ArchiveListingTests {
   }
 
   @Test(
+    "a record within the first missing segment extends the range only with a copy of the open segment",
+    arguments: [
+      ("1 0/3000100 900000", true, 900), ("1 0/3000100 900000", false, 25), ("1 0/4000000 900000", true, 25),
+      ("1 0/4000100 900000", true, 25),
+    ] as [(String, Bool, Int64)])
+  func openSegment(record: String, isStored: Bool, until: Int64) throws {
+    var stored = files([1, 2])
+    if isStored { stored["tercet.open"] = 999 }
+    var listing = ArchiveListing(files: stored)
+    listing.idleRecord = IdleRecord(text: record)
+    #expect(listing.reaches(of: try backups((1, 1))) == ["1": .init(until: until)])
+  }
+
+  @Test(
     "a recovery reaches an idle record only on the record's timeline",
     arguments: [
       ("2 0/5000000 1", true), ("1 0/3000000 1", true), ("2 0/6000000 1", false), ("1 0/4000000 1", false),

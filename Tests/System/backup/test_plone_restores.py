@@ -1,9 +1,11 @@
 """The Plone example: a restore to before a mistake, and the loss of all three zones."""
 
 import hashlib
+import json
 import os
 import secrets
 import shutil
+import time
 from unittest.mock import patch
 
 import lab
@@ -121,7 +123,7 @@ def test_point_in_time():
 @pytest.mark.lab(PloneWithOutsideRepository(), reusable=False)
 def test_all_zones_wiped(running_lab):
     """Plone: all three zones are wiped, and `tercet cluster import` and a restore in place bring the site back."""
-    kept, safe = running_lab
+    _, safe = running_lab
     content = Content()
     content.add("a")
     tercet("backup", "create", "plone")
@@ -130,7 +132,7 @@ def test_all_zones_wiped(running_lab):
     tercet("cluster", "export", f"{safe}/plone.export")
     shutil.copytree(lab.DIRECTORY / "cluster/authority", safe / "authority")
     shutil.copytree(stack.SETTINGS.parent, safe / "plone")
-    wait_for_archiving(kept)
+    wait_for_archiving()
     step("All zones lose power, and their disks")
     lab.run("down")
     lab.show("up")
@@ -152,9 +154,12 @@ def test_all_zones_wiped(running_lab):
     tercet("backup", "verify", "plone")
 
 
-def wait_for_archiving(directory):
-    """Waits until `archive_timeout` has closed the primary's current segment, and the repository has it."""
-    statement = "SELECT pg_walfile_name(pg_current_wal_lsn())"
-    segment = lab.run("exec", "c", "tercet", "db", "psql", "plone", "--", "-Atc", statement)
-    pattern = f"*/archive/*/*/*/{segment.strip()}-*.zst"
-    wait_until("the WAL is archived", lambda: list(directory.glob(pattern)), seconds=120)
+def wait_for_archiving():
+    """Waits until the repository has every commit so far."""
+    began = time.time() * 1000
+
+    def is_restorable():
+        newest = lab.run("exec", "c", "tercet", "backup", "ls", "plone", "--json").splitlines()[-1]
+        return json.loads(newest)["restorableUntilMilliseconds"] >= began
+
+    wait_until("the WAL is archived", is_restorable, seconds=120)

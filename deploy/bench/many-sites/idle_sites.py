@@ -154,7 +154,7 @@ class PlainSites:
         with (data / "postgresql.conf").open("a") as configuration:
             configuration.write(
                 f"listen_addresses = '*'\nport = {site.database_port}\nunix_socket_directories = ''\n"
-                "synchronous_standby_names = '*'\narchive_mode = on\narchive_command = 'true'\narchive_timeout = 60\n"
+                "synchronous_standby_names = '*'\narchive_mode = on\narchive_command = 'true'\narchive_timeout = 1800\n"
                 f"primary_conninfo = 'host={lab.address('a')} port={site.database_port} user={NAME}'\n"
             )
         if zone == "b":

@@ -28,7 +28,7 @@ PGBACKREST = [
     f"--lock-path={SOURCE}",
     "--log-level-file=off",
 ]
-# Tercet's archive_timeout is one minute, and Postgres' checkpoint_timeout five.
+# An archive_timeout of one minute, and Postgres' checkpoint_timeout of five.
 SEGMENTS_PER_CHECKPOINT = 5
 
 

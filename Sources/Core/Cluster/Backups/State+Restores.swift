@@ -1,6 +1,9 @@
 // The parts of a restore that reach beyond its database or its volume.
 
 extension State {
+  /// Whether every node's restores read the repository's copy of a primary's unfinished WAL segment.
+  public var restoresOpenSegments: Bool { featureLevel >= .restoresOpenSegments }
+
   /// Whether a task was placed before an in-place restore stopped its stack.
   public func predatesRestore(_ task: TaskID, ofStack stack: String) -> Bool {
     databases.values.contains { $0.stack == stack && mayPredate(task, $0.backups.stoppedAt) }

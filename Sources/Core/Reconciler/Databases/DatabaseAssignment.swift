@@ -9,9 +9,12 @@ struct DatabaseAssignment: Hashable, Sendable {
   @Indirect var specification: DatabaseSpecification
   /// `State.ownNetworks`.
   let ownNetworks: [IPPrefix]
+  /// `State.restoresOpenSegments`.
+  let reliesOnOpenSegment: Bool
 
-  init(of database: Database, on node: String, ownNetworks: [IPPrefix]) {
+  init(of database: Database, on node: String, ownNetworks: [IPPrefix], reliesOnOpenSegment: Bool) {
     self.ownNetworks = ownNetworks
+    self.reliesOnOpenSegment = reliesOnOpenSegment
     duty = database.duty(of: node)
     standbyName = database.standbyName(of: node)
     specification = database.effectiveSpecification

@@ -69,11 +69,13 @@ struct DatabaseMemory: Hashable, Sendable {
   struct Configured: Hashable, Sendable {
     @Indirect var specification: DatabaseSpecification
     var ownNetworks: [IPPrefix]
+    var reliesOnOpenSegment: Bool
     var isPrimary: Bool
     var at: Instant
 
     func fulfills(_ assignment: DatabaseAssignment) -> Bool {
       specification == assignment.specification && ownNetworks == assignment.ownNetworks
+        && reliesOnOpenSegment == assignment.reliesOnOpenSegment
     }
   }
 

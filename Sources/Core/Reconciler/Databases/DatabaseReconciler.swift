@@ -47,7 +47,10 @@ struct DatabaseReconciler: Sendable {
     }
     let assignments = assignments.stableValue(for: excerpt) { [node] excerpt in
       let networks = excerpt.state.ownNetworks
-      return excerpt.state.databases.mapValues { DatabaseAssignment(of: $0, on: node, ownNetworks: networks) }
+      return excerpt.state.databases.mapValues {
+        DatabaseAssignment(
+          of: $0, on: node, ownNetworks: networks, reliesOnOpenSegment: excerpt.state.restoresOpenSegments)
+      }
     }
     for (database, assignment) in zip(state.databases.values, assignments.values) {
       let name = database.specification.name
@@ -171,6 +174,7 @@ struct DatabaseReconciler: Sendable {
       systemIdentifier: database.systemIdentifier, step: step, members: members)
     action.majorVersion = database.majorVersion
     action.ownNetworks = state.ownNetworks
+    action.reliesOnOpenSegment = state.restoresOpenSegments
     return action
   }
 
@@ -235,7 +239,8 @@ struct DatabaseReconciler: Sendable {
     case .retire: memory = DatabaseMemory()
     case .configure(let upstream):
       memory.configured = .init(
-        specification: action.specification, ownNetworks: action.ownNetworks, isPrimary: upstream == nil,
+        specification: action.specification, ownNetworks: action.ownNetworks,
+        reliesOnOpenSegment: action.reliesOnOpenSegment, isPrimary: upstream == nil,
         at: now)
     case .initialize, .stop, .promote, .maintain: break
     }

@@ -8,7 +8,7 @@ internal import Synchronization
 /// archiver reports. A missing segment that the server still has is queued again.
 ///
 /// It reads the repository only after the archive queue has changed, and once an hour from the backup on. While the
-/// repository has every commit, its `IdleRecorder` says so there.
+/// repository has every finished segment, its `IdleRecorder` accounts for the unfinished one there.
 actor ArchiveAudit {
   struct Finding: Hashable, Sendable {
     var hasNoBackup = false

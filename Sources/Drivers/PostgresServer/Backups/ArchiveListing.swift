@@ -17,12 +17,14 @@ package struct ArchiveListing: Hashable, Sendable {
 
   /// When each segment and history file was stored, in Unix seconds.
   private var stored: [String: Int64] = [:]
+  private let hasOpenSegment: Bool
   /// The content of the `neededHistories`, by timeline.
   package var histories: [UInt64: String] = [:]
   package var idleRecord: IdleRecord?
 
   /// - Parameter files: paths and times. A segment is `FIRST-16-DIGITS/NAME-CHECKSUM.zst`.
   package init(files: [String: Int64]) {
+    hasOpenSegment = files[OpenSegment.fileName] != nil
     for (path, time) in files where !path.hasSuffix(".tmp") {
       let name = String(path.split(separator: "/").last?.prefix { $0 != "-" } ?? "")
       if name.utf8.count == 24 && name.allSatisfy(\.isHexDigit) || name.hasSuffix(".history") {
@@ -78,15 +80,19 @@ package struct ArchiveListing: Hashable, Sendable {
         [stored[path.name(ofSegment: max(end, 1) - 1)] ?? 0] + later
         + backups.filter { $0.start.rawValue / bytes >= end }.map(\.started)
       result[backup.label] = Reach(
-        until: max(backup.ended + 1, bounds.min() ?? 0, endOfIdleness(on: path, upTo: LSN(end * bytes)) ?? 0),
+        until: max(backup.ended + 1, bounds.min() ?? 0, endOfIdleness(on: path, before: end) ?? 0),
         missing: later.isEmpty ? nil : missing)
     }
     return result
   }
 
   /// The time of the idle record, if the WAL reaches its position.
-  private func endOfIdleness(on path: RecoveryPath, upTo end: LSN) -> Int64? {
-    guard let record = idleRecord, record.position <= end,
+  ///
+  /// - Parameter missing: the number of the first segment that is not stored. A record within it was stored after the
+  ///   `OpenSegment`.
+  private func endOfIdleness(on path: RecoveryPath, before missing: UInt64) -> Int64? {
+    let end = hasOpenSegment ? (missing + 1) * path.segmentBytes - 1 : missing * path.segmentBytes
+    guard let record = idleRecord, record.position <= LSN(end),
       path.includes(timeline: record.timeline, upTo: record.position)
     else { return nil }
     return record.milliseconds / 1_000

@@ -38,7 +38,7 @@ extension BackupJob {
     let target = RecoveryTarget(work.request)
     // It is read before the WAL, so that the WAL that it refers to is there.
     let idle = try await idleRecord(after: backup, preferring: source)
-    let fetcher = try fetcher(after: backup, for: scratch)
+    let fetcher = try await fetcher(after: backup, for: scratch)
     defer { fetcher.stop() }
     func run(to target: RecoveryTarget, fetchingWith fetch: String) async throws -> Replay? {
       try await replay(backup, in: scratch, to: target, fetchingWith: fetch, tools)
@@ -74,7 +74,7 @@ extension BackupJob {
   private func replayWAL(
     after backup: BackupCatalog.Backup, toCommitAt time: String?, in scratch: ScratchServer, _ tools: Tools
   ) async throws -> Replay {
-    let fetcher = try fetcher(after: backup, for: scratch)
+    let fetcher = try await fetcher(after: backup, for: scratch)
     defer { fetcher.stop() }
     var target = RecoveryTarget.endOfBackup
     if let time {
@@ -113,8 +113,15 @@ extension BackupJob {
     work.hasSourceServer && backup.stanza == pgBackRest.settings.stanza
   }
 
-  private func fetcher(after backup: BackupCatalog.Backup, for scratch: ScratchServer) throws -> WALFetcher {
-    let tail = readsSourceServer(after: backup) ? directory.data + "/pg_wal" : nil
+  private func fetcher(after backup: BackupCatalog.Backup, for scratch: ScratchServer) async throws
+    -> WALFetcher
+  {
+    let tail: String? =
+      if readsSourceServer(after: backup) {
+        directory.data + "/pg_wal"
+      } else {
+        try await OpenSegment.fetch(of: backup.stanza, for: scratch, with: pgBackRest)
+      }
     return try WALFetcher(pgBackRest, after: backup, for: scratch, tail: tail)
   }
 

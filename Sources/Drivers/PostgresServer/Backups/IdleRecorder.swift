@@ -2,10 +2,13 @@ internal import Cluster
 internal import Glibc
 internal import Support
 
-/// Renews the repository's `IdleRecord` while the primary's unfinished segment holds no commit. The record takes the path
-/// of a segment, as often as `archive_timeout` would send one, so it also shows a repository that fails.
+/// Renews the repository's `IdleRecord`. If the primary's unfinished segment holds commits, it first stores the
+/// `OpenSegment`. The record takes the path of a segment, so it also shows a repository that fails.
 struct IdleRecorder: Sendable {
-  private static let defaultInterval = Duration.seconds(60)
+  /// With the audit's tick and the upload, a commit is stored within `promisedDelay`.
+  private static let longestInterval = Duration.seconds(50)
+  /// An `archive_timeout` up to this leaves the commits to Postgres' archiver.
+  private static let promisedDelay = Duration.seconds(60)
   private static let retryInterval = Duration.seconds(15)
   /// `SizeOfXLogLongPHD`: a segment's first record begins after it.
   private static let headerBytes: UInt64 = 40
@@ -14,10 +17,14 @@ struct IdleRecorder: Sendable {
   private let configuration: PostgresServer.Configuration
   private let session: BackupSession
   private var dueAt = ContinuousClock.now
+  /// A new segment does not bring this forward: a busy server begins one every few seconds.
+  private var commitsDueAt = ContinuousClock.now
   /// The name of the unfinished segment at the last attempt.
   private var segment: String?
   /// The segment has no commit up to here.
   private var scanned: LSN?
+  /// The record that was stored last.
+  private var stored: IdleRecord?
   /// Why the repository has refused the last record. It ends when the repository accepts a record or a segment.
   private(set) var failure: FailureText?
 
@@ -45,16 +52,38 @@ struct IdleRecorder: Sendable {
     let began = ContinuousClock.now
     dueAt = began + Self.retryInterval
     // Without evidence there is no record. The health probe reports a server that does not answer.
-    guard let (end, interval) = try? readPrimary() else { return }
-    dueAt = began + interval
+    guard let (end, timeout) = try? readPrimary() else { return }
+    dueAt = began + min(timeout ?? Self.longestInterval, Self.longestInterval)
     let start = LSN(number * history.segmentBytes)
-    guard end.timeline == history.timeline, end.position.rawValue / history.segmentBytes == number,
-      await hasNoCommit(in: name, from: start, to: end, isolation: isolation)
-    else { return }
-    var record = end
-    record.position = start
+    guard end.timeline == history.timeline, end.position.rawValue / history.segmentBytes == number else {
+      return
+    }
+    let storesCommits = timeout.map { $0 > Self.promisedDelay } ?? true
+    let isIdle = await hasNoCommit(in: name, from: start, to: end, isolation: isolation)
+    guard isIdle || storesCommits else { return }
+    guard isIdle || commitsDueAt <= began else {
+      dueAt = commitsDueAt
+      return
+    }
     do {
-      try await store(record, with: pgBackRest())
+      let tool = try pgBackRest()
+      if storesCommits, try await hasForeignWAL(beside: end, of: history, with: tool) {
+        return try DurableFile.write("\(tool.settings.stanza ?? "") \(name)\n", to: files.conflict)
+      }
+      if isIdle {
+        var record = end
+        record.position = start
+        try await store(record, with: tool)
+        stored = record
+      } else if end.position.rawValue - start.rawValue > OpenSegment.largestBytes {
+        _ = try session.connectToPrimary()?.connection.query("SELECT pg_switch_wal()", within: .seconds(30))
+        commitsDueAt = dueAt
+      } else {
+        try await storeOpenSegment(upTo: end.position, of: history, with: tool)
+        try await store(end, with: tool)
+        stored = end
+        commitsDueAt = dueAt
+      }
       failure = nil
     } catch {
       guard !Task.isCancelled else { return }
@@ -63,14 +92,15 @@ struct IdleRecorder: Sendable {
     }
   }
 
-  private func readPrimary() throws -> (end: IdleRecord, interval: Duration)? {
+  /// The timeout is the server's `archive_timeout`; nil if that is off.
+  private func readPrimary() throws -> (end: IdleRecord, timeout: Duration?)? {
     guard let connection = try session.connectToPrimary()?.connection,
       let end = try session.endOfPrimaryWAL(connection)
     else { return nil }
     let seconds = try connection.query(
       "SELECT nullif(extract(epoch FROM current_setting('archive_timeout')::interval)::int, 0)"
     ).first?[0]
-    return (end, seconds.flatMap { Int($0) }.map { .seconds($0) } ?? Self.defaultInterval)
+    return (end, seconds.flatMap { Int($0) }.map { Duration.seconds($0) })
   }
 
   /// False too if the WAL cannot be read.
@@ -103,10 +133,52 @@ struct IdleRecorder: Sendable {
     return pread(file, &flags, 2, 2) == 2 && flags & 1 == 0
   }
 
+  /// Whether the repository has WAL that this server did not write, as after its machine has returned to a snapshot.
+  /// pgBackRest refuses to overwrite a closed segment, but not the copy of an open one.
+  private func hasForeignWAL(beside end: IdleRecord, of history: RecoveryPath, with tool: PgBackRest)
+    async throws -> Bool
+  {
+    try await withDeadline(.seconds(BackupFiles.archiveSeconds), throwing: tool.silence) {
+      guard let found = try await fetchRecord(with: tool), found != stored, found.timeline >= end.timeline
+      else { return false }
+      if found.timeline > end.timeline || found.position > end.position { return true }
+      let start = LSN(end.position.rawValue / history.segmentBytes * history.segmentBytes)
+      guard found.position > start else { return false }
+      return try await OpenSegment.differs(
+        upTo: found.position, of: history, from: session.data, in: files.path + "/open", with: tool)
+    }
+  }
+
+  /// Nil if the repository has no intact record. A repository that cannot be read throws.
+  private func fetchRecord(with tool: PgBackRest) async throws -> IdleRecord? {
+    let file = files.state + "/" + IdleRecord.fileName
+    do {
+      let isFound = try await tool.fetch(
+        IdleRecord.fileName, of: tool.settings.stanza ?? "", for: session.data, to: file)
+      return isFound ? DurableFile.text(file).flatMap(IdleRecord.init) : nil
+    } catch let error as BackupError where error.cause.isDamage {
+      return nil
+    }
+  }
+
+  private func storeOpenSegment(upTo end: LSN, of history: RecoveryPath, with tool: PgBackRest) async throws {
+    let archive = try await OpenSegment.pack(
+      upTo: end, of: history, from: session.data, in: files.state, with: tool)
+    defer { unlink(archive) }
+    try await push(archive, with: tool)
+  }
+
+  private var files: BackupFiles {
+    BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
+  }
+
   private func store(_ record: IdleRecord, with tool: PgBackRest) async throws {
-    let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
     let file = files.path + "/" + IdleRecord.fileName
     try DurableFile.write(record.text, to: file)
+    try await push(file, with: tool)
+  }
+
+  private func push(_ file: String, with tool: PgBackRest) async throws {
     let options = ["--stanza=" + (tool.settings.stanza ?? ""), "--io-timeout=15"]
     try await withDeadline(.seconds(BackupFiles.archiveSeconds), throwing: tool.silence) {
       try await tool.run("archive-push", options, parameters: [file])

@@ -66,7 +66,7 @@ struct PgBackRest: Sendable {
     settings.bucket == nil ? settings.repository + "/" + database : nil
   }
 
-  /// Runs one of the coreutils as pgBackRest's user. Its own commands that change single files are internal.
+  /// Runs tar, cmp or one of the coreutils as pgBackRest's user. Its own commands that change single files are internal.
   func runUtility(_ name: String, _ arguments: [String]) async throws {
     try await Tools(binaries: "/usr/bin", owner: owner).run(name, arguments, in: "/")
   }
@@ -100,6 +100,22 @@ struct PgBackRest: Sendable {
     } catch PostgresError.toolFailed(_, let status, let message) {
       throw BackupError(
         "pgBackRest cannot read the repository (\(status)): " + explain(message.replacing("; ", with: "\n")))
+    }
+  }
+
+  /// Copies a file from a stanza's WAL directory. Returns false if there is none.
+  ///
+  /// - Parameter data: a data directory, which tells pgBackRest the directory.
+  func fetch(_ name: String, of stanza: String, for data: String, to target: String) async throws -> Bool {
+    let options = ["--config=" + file, "--stanza=" + stanza, "--pg1-path=" + data]
+    do {
+      try await tools.run("pgbackrest", options + ["archive-get", name, target], in: "/")
+      return true
+    } catch PostgresError.toolFailed(_, .exited(1), _) {
+      return false
+    } catch PostgresError.toolFailed(_, _, let message) {
+      let failure = failure(in: message.replacing("; ", with: "\n"))
+      throw BackupError("pgBackRest's archive-get failed: \(failure)", cause: failure.cause)
     }
   }
 

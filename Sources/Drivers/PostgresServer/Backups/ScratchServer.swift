@@ -28,6 +28,7 @@ struct ScratchServer: Sendable {
   var data: String { path + "/data" }
   var tablespaces: String { path + "/tablespaces" }
   var spool: String { path + "/spool" }
+  var openSegment: String { path + "/open" }
   var tablespaceLinks: String { data + "/pg_tblspc" }
   var session: BackupSession { BackupSession(data: data) }
   /// Written last; it holds the run's message.

@@ -10,9 +10,9 @@ extension Steps {
     BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
   }
 
-  /// The parameters with those that archive WAL. An idle segment is closed after a minute unless they say otherwise.
-  func withArchiving(_ parameters: [Setting], _ specification: DatabaseSpecification) -> [Setting] {
-    guard let settings = specification.backup else {
+  /// The parameters with those that archive WAL.
+  func withArchiving(_ parameters: [Setting], for action: DatabaseAction) -> [Setting] {
+    guard let settings = action.specification.backup else {
       // After `backup:` is removed, archiving stays on until a restart, and without a command it would keep all WAL.
       let own = ["/bin/true", "/bin/sh " + backupFiles.script].map { "\narchive_command = '" + $0 }
       guard !parameters.contains(where: { BackupSettings.managedParameters.contains($0.name) }),
@@ -21,9 +21,10 @@ extension Steps {
       else { return parameters }
       return parameters + [Setting("archive_command", "/bin/true")]
     }
+    // Each timeout sends the standby a whole segment. The `OpenSegment` has the commits in between.
     let timeout =
       parameters["archive_timeout"] == nil && settings.stanza != nil
-      ? [Setting("archive_timeout", "60s")] : []
+      ? [Setting("archive_timeout", action.reliesOnOpenSegment ? "30min" : "60s")] : []
     return parameters.filter { !BackupSettings.managedParameters.contains($0.name) }
       + backupFiles.parameters(of: settings) + timeout
   }

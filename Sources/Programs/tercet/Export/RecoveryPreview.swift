@@ -144,7 +144,7 @@ struct RecoveryPreview {
 }
 
 extension DatabaseSpecification {
-  /// WAL, or the mark of an idle database, is archived at every `archive_timeout`, which is a minute by default.
+  /// WAL, or the mark of an idle database, is archived each minute; by earlier releases, at every `archive_timeout`.
   fileprivate var staleWALMilliseconds: Int64 {
     let units: [Substring: Double] = ["": 1_000, "s": 1_000, "min": 60_000, "h": 3_600_000, "d": 86_400_000]
     let text = parameters.last { $0.name == "archive_timeout" }?.value ?? ""
