@@ -90,7 +90,7 @@ package struct ServerLogReader: Sendable {
     position.isWithinLine = false
     let stamp = continuesEntry ? nil : time.read(bytes)
     if let stamp { position.milliseconds = stamp.milliseconds }
-    var text: String? = String(decoding: bytes[(stamp?.end ?? 0)...], as: UTF8.self)
+    var text: ArraySlice<UInt8>? = bytes[(stamp?.end ?? 0)...]
     if var filter = position.filter, let whole = text {
       text = continuesEntry ? filter.visible(continuation: whole) : filter.visible(entry: whole)
       position.filter = filter
@@ -99,6 +99,6 @@ package struct ServerLogReader: Sendable {
     guard let text, milliseconds >= query.sinceMilliseconds ?? .min,
       milliseconds <= query.untilMilliseconds ?? .max
     else { return nil }
-    return ServerLogLine(milliseconds: milliseconds, text: text)
+    return ServerLogLine(milliseconds: milliseconds, text: String(decoding: text, as: UTF8.self))
   }
 }
