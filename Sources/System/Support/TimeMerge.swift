@@ -12,6 +12,8 @@ package struct TimeMerge<Element: Sendable> {
     var batches: Batches.Iterator
     var batch: [Element]
     var index = 0
+
+    var next: Element { batch[index] }
   }
 
   private let time: (Element) -> Int64
@@ -31,46 +33,43 @@ package struct TimeMerge<Element: Sendable> {
   package func run(_ deliver: ([Element]) async throws -> Void) async throws {
     var waiting = sources.sorted { $0.earliest < $1.earliest }[...]
     var cursors: [Cursor] = []
+    // The time of each cursor's next element. The search for the oldest reads only these numbers.
+    var times: [Int64] = []
     var merged: [Element] = []
     while !waiting.isEmpty || !cursors.isEmpty {
-      let oldest = oldest(of: cursors)
-      guard let oldest, oldest.time < waiting.first?.earliest ?? .max || waiting.isEmpty else {
+      let oldest = times.indices.min { times[$0] < times[$1] }
+      guard let place = oldest, times[place] < waiting.first?.earliest ?? .max || waiting.isEmpty else {
         let due = waiting.prefix { $0.earliest == waiting.first?.earliest }
         waiting = waiting.dropFirst(due.count)
         // All start before the first is awaited.
         for stream in due.map({ $0.open() }) {
-          if let cursor = try await Self.advance(stream.makeAsyncIterator()) { cursors.append(cursor) }
+          guard let cursor = try await Self.advance(stream.makeAsyncIterator()) else { continue }
+          cursors.append(cursor)
+          times.append(time(cursor.next))
         }
         continue
       }
-      let place = oldest.place
       if cursors.count == 1, waiting.isEmpty {
         merged += cursors[place].batch[cursors[place].index...]
         cursors[place].index = cursors[place].batch.count
       } else {
-        merged.append(cursors[place].batch[cursors[place].index])
+        merged.append(cursors[place].next)
         cursors[place].index += 1
       }
-      guard cursors[place].index == cursors[place].batch.count else { continue }
+      guard cursors[place].index == cursors[place].batch.count else {
+        times[place] = time(cursors[place].next)
+        continue
+      }
       try await deliver(merged)
       merged = []
       if let cursor = try await Self.advance(cursors[place].batches) {
         cursors[place] = cursor
+        times[place] = time(cursor.next)
       } else {
         cursors.remove(at: place)
+        times.remove(at: place)
       }
     }
-  }
-
-  private func oldest(of cursors: [Cursor]) -> (place: Int, time: Int64)? {
-    var found: (place: Int, time: Int64)?
-    var place = 0
-    while place < cursors.count {
-      let next = time(cursors[place].batch[cursors[place].index])
-      if found == nil || next < found?.time ?? .max { found = (place, next) }
-      place += 1
-    }
-    return found
   }
 
   /// Nil at the stream's end.
