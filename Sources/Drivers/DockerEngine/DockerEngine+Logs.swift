@@ -14,8 +14,7 @@ extension DockerEngine {
   private static let newTaskPollInterval = Duration.seconds(1)
   /// The numbers of single lines and of batches that wait for a reader before backpressure reaches the engine.
   private static let waitingLines = 1024
-  private static let waitingBatches = 8
-  private static let batchBytes = 32 << 10
+  private static let waitingBatches = 4
 
   /// The lines of a task's, a service's or a stack's containers on this node, in the order of their time. If the query
   /// follows, the lines of several containers interleave as they come.
@@ -38,7 +37,7 @@ extension DockerEngine {
   public func logParts<Part: Sendable>(
     _ query: LogQuery, as transform: @escaping @Sendable (ContainerLogPart) -> Part
   ) -> AsyncThrowingStream<Part, any Error> {
-    .producing(buffering: query.follows ? Self.waitingLines : Self.waitingBatches) { yield in
+    .producing(buffering: Self.waitingBatches) { yield in
       try await self.collect(query) { part in try await yield(transform(part)) }
     }
   }
@@ -132,29 +131,18 @@ extension DockerEngine {
     }
   }
 
-  /// Delivers one task's log: in batches, or line by line while it is followed.
+  /// Delivers one task's log in batches.
   private func send(_ log: TaskLog, _ span: LogSpan, to deliver: Deliver) async throws {
-    var batch: [LogLine] = []
-    var bytes = 0
-    var failure: (any Error)?
-    do {
+    let failure = try await LineBatcher.run(isFollowed: span.follows) { [self] batcher in
       try await read(log, span) { line in
-        batch.append(
+        try await batcher.add(
           LogLine(
             task: log.task, service: log.service, slot: log.slot, stream: line.stream,
             nanoseconds: line.nanoseconds, text: line.text))
-        bytes += line.text.utf8.count + MemoryLayout<LogLine>.size
-        guard span.follows || bytes >= Self.batchBytes else { return }
-        try Task.checkCancellation()
-        try await deliver(.lines(batch))
-        batch = []
-        bytes = 0
       }
-    } catch {
-      try Task.checkCancellation()
-      failure = error
+    } deliver: { lines in
+      try await deliver(.lines(lines))
     }
-    if !batch.isEmpty { try await deliver(.lines(batch)) }
     if let failure { try await deliver(.missing(log.task, failure)) }
   }
 

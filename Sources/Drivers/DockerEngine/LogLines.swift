@@ -17,11 +17,13 @@ package struct LogLines {
   static let maximumLineBytes = 256 << 10
 
   private struct Open {
-    var nanoseconds: Int64
-    var bytes: [UInt8]
+    let stream: LogLine.Stream
+    let nanoseconds: Int64
+    var bytes: ArraySlice<UInt8>
   }
 
-  private var open: [LogLine.Stream: Open] = [:]
+  /// At most one for each output.
+  private var open: [Open] = []
   /// The time of the last message that had one.
   private var nanoseconds: Int64 = 0
 
@@ -32,30 +34,34 @@ package struct LogLines {
     guard !message.isEmpty else { return nil }
     var text = message[...]
     if let space = message.prefix(40).firstIndex(of: UInt8(ascii: " ")),
-      let time = Timestamp.nanoseconds(bytes: Array(message[..<space]))
+      let time = Timestamp.nanoseconds(bytes: message[..<space])
     {
       nanoseconds = time
       text = message[(space + 1)...]
     }
-    var line = open.removeValue(forKey: stream) ?? Open(nanoseconds: nanoseconds, bytes: [])
-    line.bytes += text
+    var line = Open(stream: stream, nanoseconds: nanoseconds, bytes: text)
+    if let place = open.firstIndex(where: { $0.stream == stream }) {
+      line = open.remove(at: place)
+      line.bytes += text
+    }
     guard line.bytes.last == UInt8(ascii: "\n") || line.bytes.count > Self.maximumLineBytes else {
-      open[stream] = line
+      open.append(line)
       return nil
     }
-    return Self.finished(line, stream)
+    return Self.finished(line)
   }
 
   /// Lines that had no newline when the container ended.
   package mutating func finish() -> [Line] {
-    defer { open = [:] }
-    return open.sorted { $0.value.nanoseconds < $1.value.nanoseconds }.map { Self.finished($0.value, $0.key) }
+    defer { open = [] }
+    return open.sorted { $0.nanoseconds < $1.nanoseconds }.map(Self.finished)
   }
 
-  private static func finished(_ line: Open, _ stream: LogLine.Stream) -> Line {
-    var bytes = line.bytes[...]
+  private static func finished(_ line: Open) -> Line {
+    var bytes = line.bytes
     if bytes.last == UInt8(ascii: "\n") { bytes = bytes.dropLast() }
     if bytes.last == UInt8(ascii: "\r") { bytes = bytes.dropLast() }
-    return Line(stream: stream, nanoseconds: line.nanoseconds, text: String(decoding: bytes, as: UTF8.self))
+    return Line(
+      stream: line.stream, nanoseconds: line.nanoseconds, text: String(decoding: bytes, as: UTF8.self))
   }
 }

@@ -31,12 +31,18 @@ extension LogLines.Line {
 
   static func all(storedIn bytes: [UInt8]) -> [Self] {
     var splitter = LineSplitter()
-    return (splitter.lines(in: bytes) + [splitter.finish()]).compactMap { line -> Self? in
-      let parts = line.split(separator: UInt8(ascii: " "), maxSplits: 2, omittingEmptySubsequences: false)
-        .map { String(decoding: $0, as: UTF8.self) }
-      guard parts.count == 3, let time = Int64(parts[0]), let stream = LogLine.Stream(rawValue: parts[1])
-      else { return nil }
-      return Self(stream: stream, nanoseconds: time, text: parts[2])
-    }
+    return (splitter.lines(in: bytes) + [splitter.finish()]).compactMap { Self(stored: $0) }
+  }
+
+  private init?(stored line: [UInt8]) {
+    let space = UInt8(ascii: " ")
+    guard let timeEnd = line.firstIndex(of: space),
+      let streamEnd = line[(timeEnd + 1)...].firstIndex(of: space)
+    else { return nil }
+    func text(_ range: Range<Int>) -> String { String(decoding: line[range], as: UTF8.self) }
+    guard let time = Int64(text(0..<timeEnd)),
+      let stream = LogLine.Stream(rawValue: text(timeEnd + 1..<streamEnd))
+    else { return nil }
+    self.init(stream: stream, nanoseconds: time, text: text(streamEnd + 1..<line.count))
   }
 }

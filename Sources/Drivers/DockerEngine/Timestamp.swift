@@ -3,10 +3,15 @@ package enum Timestamp {
   /// Nanoseconds since 1970. Nil for another format, for the engine's zero time, which means "never", and on
   /// overflow (after April 2262).
   package static func nanoseconds(_ text: some StringProtocol) -> Int64? {
-    nanoseconds(bytes: Array(text.utf8))
+    nanoseconds(bytes: ArraySlice(text.utf8))
   }
 
-  static func nanoseconds(bytes: [UInt8]) -> Int64? {
+  static func nanoseconds(bytes: ArraySlice<UInt8>) -> Int64? {
+    bytes.withUnsafeBufferPointer { nanoseconds(in: $0) }
+  }
+
+  /// Every line of a log has a time, and the slices of a buffer need no reference counting.
+  private static func nanoseconds(in bytes: UnsafeBufferPointer<UInt8>) -> Int64? {
     guard let (end, minutesAhead) = zone(bytes), let year = number(bytes[0..<4]),
       let month = number(bytes[5..<7]), let day = number(bytes[8..<10]), let hour = number(bytes[11..<13]),
       let minute = number(bytes[14..<16]), let second = number(bytes[17..<19]), year >= 1970
@@ -21,7 +26,7 @@ package enum Timestamp {
   }
 
   /// The index of the time zone and its offset from UTC: "Z", or "+01:00" in the timestamps of networks.
-  private static func zone(_ bytes: [UInt8]) -> (start: Int, minutesAhead: Int64)? {
+  private static func zone(_ bytes: UnsafeBufferPointer<UInt8>) -> (start: Int, minutesAhead: Int64)? {
     guard bytes.count >= 20 else { return nil }
     if bytes.last == UInt8(ascii: "Z") { return (bytes.count - 1, 0) }
     let start = bytes.count - 6
@@ -59,7 +64,7 @@ package enum Timestamp {
     return era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear - 719_468
   }
 
-  private static func number(_ digits: ArraySlice<UInt8>) -> Int64? {
+  private static func number(_ digits: Slice<UnsafeBufferPointer<UInt8>>) -> Int64? {
     var value: Int64 = 0
     for digit in digits {
       guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(digit) else { return nil }
