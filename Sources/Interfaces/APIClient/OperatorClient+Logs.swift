@@ -84,12 +84,12 @@ extension OperatorClient {
           let body = try await self.open(Question(path + query), at: manager)
           try await self.read(body) { texts in
             failures = 0
-            var lines = try JSON.decode(Line.self, lines: texts.filter { !$0.isEmpty && !Self.isGap($0) })
+            var lines = try texts.filter { !$0.isEmpty && !Self.isGap($0) }.map { try Line(json: $0) }
             if range.follows { lines = lines.filter { place.take($0) } }
             if !lines.isEmpty { try await yield(.lines(lines)) }
-            for gap in try JSON.decode(LogGap.self, lines: texts.filter(Self.isGap))
-            where gaps.insert(gap).inserted {
-              try await yield(.missing(gap.error))
+            for text in texts where Self.isGap(text) {
+              let gap = try JSON.decode(LogGap.self, from: text)
+              if gaps.insert(gap).inserted { try await yield(.missing(gap.error)) }
             }
           }
           guard range.follows else { return }

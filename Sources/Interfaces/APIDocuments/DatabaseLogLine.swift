@@ -12,3 +12,21 @@ public struct DatabaseLogLine: TimedLine {
     self.text = text
   }
 }
+
+extension DatabaseLogLine {
+  public var json: [UInt8] {
+    var object = FlatJSONWriter(textBytes: text.utf8.count)
+    object.add("node", node)
+    object.add("text", text)
+    object.add("wallClockMilliseconds", wallClockMilliseconds)
+    return object.finish()
+  }
+
+  public init?(exactJSON: [UInt8]) {
+    var object = FlatJSONReader(exactJSON)
+    guard let node = object.string("node"), let text = object.string("text"),
+      let time = object.number("wallClockMilliseconds", as: Int64.self), object.isAtEnd
+    else { return nil }
+    self.init(node: node, wallClockMilliseconds: time, text: text)
+  }
+}

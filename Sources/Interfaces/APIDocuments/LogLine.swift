@@ -33,3 +33,36 @@ public struct LogLine: TimedLine {
     self.text = text
   }
 }
+
+extension LogLine {
+  public var json: [UInt8] { encoded { $0.add("task", task.rawValue) } }
+
+  /// The line with `--json`. It names its task as `tercet ps` does.
+  package var printedJSON: [UInt8] { encoded { $0.add("task", task.description) } }
+
+  public init?(exactJSON: [UInt8]) {
+    var object = FlatJSONReader(exactJSON)
+    guard let node = object.string("node") else { return nil }
+    let service = object.string("service")
+    guard let slot = object.number("slot", as: Int.self), let stream = object.string("stream"),
+      let task = object.number("task", as: UInt64.self), let text = object.string("text"),
+      let time = object.number("wallClockMilliseconds", as: Int64.self), object.isAtEnd
+    else { return nil }
+    self.init(
+      task: TaskID(task), slot: slot, node: node, stream: Stream(rawValue: stream),
+      wallClockMilliseconds: time, text: text)
+    self.service = service
+  }
+
+  private func encoded(addTask: (inout FlatJSONWriter) -> Void) -> [UInt8] {
+    var object = FlatJSONWriter(textBytes: text.utf8.count)
+    object.add("node", node)
+    if let service { object.add("service", service) }
+    object.add("slot", slot)
+    object.add("stream", stream.rawValue)
+    addTask(&object)
+    object.add("text", text)
+    object.add("wallClockMilliseconds", wallClockMilliseconds)
+    return object.finish()
+  }
+}

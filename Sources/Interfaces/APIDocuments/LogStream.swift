@@ -3,10 +3,24 @@ public import Cluster
 /// A log as one node sends it. On the wire, each line and each `LogGap` is one line of JSON.
 public typealias LogStream<Line: TimedLine> = AsyncThrowingStream<LogPart<Line>, any Error>
 
-/// A line of a log.
+/// A line of a log. A log has millions, and `Codable` would take most of the time of reading it, so a line also writes
+/// and reads its own JSON.
 public protocol TimedLine: Hashable, Codable, Sendable {
   /// Milliseconds since 1970 by the node's clock.
   var wallClockMilliseconds: Int64 { get }
+
+  /// The bytes of `JSON.text(self)`.
+  var json: [UInt8] { get }
+
+  /// Nil unless the bytes have exactly the form of `json`.
+  init?(exactJSON: [UInt8])
+}
+
+extension TimedLine {
+  /// Reads any JSON of a line, such as that of a later release with more keys.
+  package init(json: [UInt8]) throws {
+    self = try Self(exactJSON: json) ?? JSON.decode(Self.self, from: json)
+  }
 }
 
 /// An element of a `LogStream`. Lines travel in batches, because a day's log has millions.

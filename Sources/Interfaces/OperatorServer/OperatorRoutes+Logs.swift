@@ -78,7 +78,7 @@ extension OperatorRoutes {
     let follows = request.flag("follow")
     let sendsGaps = request.flag("errors")
     @Sendable func gap(_ reason: String) -> ByteBuffer {
-      ByteBuffer(bytes: JSON.lines([LogGap(error: reason.escapingControls)]))
+      ByteBuffer(string: JSON.text(LogGap(error: reason.escapingControls)) + "\n")
     }
     return try stream(contentType: "application/x-ndjson") { writer in
       var hasUnsentGap = false
@@ -87,7 +87,11 @@ extension OperatorRoutes {
         for try await part in log.withBeats(every: configuration.keepAlive).cancelOnGracefulShutdown() {
           switch part {
           case .element(.lines(let lines)):
-            let bytes = JSON.lines(await edit(lines))
+            var bytes: [UInt8] = []
+            for line in await edit(lines) {
+              bytes += line.json
+              bytes.append(UInt8(ascii: "\n"))
+            }
             if !bytes.isEmpty { try await writer.write(ByteBuffer(bytes: bytes)) }
           case .element(.missing(let reason)) where sendsGaps: try await writer.write(gap(reason))
           case .element(.missing): hasUnsentGap = true

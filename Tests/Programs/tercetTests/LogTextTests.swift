@@ -15,6 +15,16 @@ struct LogTextTests {
     ])
   func harmless(text: String, shown: String) { #expect(LogText.harmless(text) == shown) }
 
+  @Test("each line has its own time, also across minutes and out of order")
+  func times() {
+    var format = LogText()
+    for time: Int64 in [0, 7, 59_999, 60_000, 59_040, 1_795_443_394_120] {
+      let line = DatabaseLogLine(node: "a", wallClockMilliseconds: time, text: "text")
+      let text = format.line(line.text, of: line, from: line.node)
+      #expect(text == "\(ClockTime.text(time))  a  text")
+    }
+  }
+
   @Test("a task's ending follows its last line, also one that the engine has stamped after the exit")
   func endings() {
     func line(task: UInt64, at time: Int64, _ text: String) -> LogLine {

@@ -3,6 +3,7 @@ internal import Cluster
 internal import Foundation
 internal import NIOCore
 internal import NIOHTTP1
+internal import Support
 
 /// A request for the output of a service or of one task, and the format of its lines.
 struct LogRequest: Equatable, Sendable {
@@ -29,28 +30,49 @@ struct LogRequest: Equatable, Sendable {
     (task == nil || task == line.task) && (line.stream == .error ? showsErrors : showsOutput)
   }
 
-  func bytes(of line: LogLine) -> ByteBuffer {
-    var text = ""
-    if showsTimes {
-      let fraction = String(1_000 + max(0, line.wallClockMilliseconds) % 1_000).dropFirst()
-      text += "\(SwarmView.wholeSeconds(line.wallClockMilliseconds)).\(fraction)000000Z "
+  /// One frame for each line.
+  func frames(of lines: [LogLine]) -> ByteBuffer {
+    var clock = LogClock { String(SwarmView.wholeSeconds($0).dropLast("00".count)) }
+    var details: [TaskID: [UInt8]] = [:]
+    var frames = ByteBuffer()
+    var text: [UInt8] = []
+    for line in lines {
+      text.removeAll(keepingCapacity: true)
+      if showsTimes {
+        clock.append(line.wallClockMilliseconds, to: &text)
+        text += "000000Z ".utf8
+      }
+      if showsDetails {
+        let known = details[line.task] ?? Array(self.details(of: line).utf8)
+        details[line.task] = known
+        text += known
+      }
+      text += line.text.utf8
+      text.append(UInt8(ascii: "\n"))
+      appendFrame(text, stream: line.stream == .error ? 2 : 1, to: &frames)
     }
-    if showsDetails {
-      text += "com.docker.swarm.node.id=\(line.node),com.docker.swarm.service.id=\(serviceID),"
-      text += "com.docker.swarm.task.id=\(line.task) "
-    }
-    return frame(text + line.text + "\n", stream: line.stream == .error ? 2 : 1)
+    return frames
   }
 
-  /// Docker's streams are 1 for output, 2 for errors, and 3 for an error of the daemon, which ends the client.
-  func frame(_ text: String, stream: UInt8) -> ByteBuffer {
+  /// An error of the daemon, which ends the client.
+  func frame(ofFailure text: String) -> ByteBuffer {
     var frame = ByteBuffer()
-    if !hasTerminal {
-      frame.writeBytes([stream, 0, 0, 0])
-      frame.writeInteger(UInt32(clamping: text.utf8.count))
-    }
-    frame.writeString(text)
+    appendFrame(Array("\(text)\n".utf8), stream: 3, to: &frame)
     return frame
+  }
+
+  private func details(of line: LogLine) -> String {
+    "com.docker.swarm.node.id=\(line.node),com.docker.swarm.service.id=\(serviceID),"
+      + "com.docker.swarm.task.id=\(line.task) "
+  }
+
+  /// Docker's streams are 1 for output, 2 for errors, and 3 for an error of the daemon.
+  private func appendFrame(_ text: [UInt8], stream: UInt8, to frames: inout ByteBuffer) {
+    if !hasTerminal {
+      frames.writeInteger(UInt32(stream), endianness: .little)
+      frames.writeInteger(UInt32(clamping: text.count))
+    }
+    frames.writeBytes(text)
   }
 }
 

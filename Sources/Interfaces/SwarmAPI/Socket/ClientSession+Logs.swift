@@ -48,7 +48,7 @@ extension ClientSession {
       defer { client.close() }
       let failures = await copy(logs, through: gateway)
       if !failures.isEmpty {
-        try await client.writeChunk(logs.frame(failures.joined(separator: "; ") + "\n", stream: 3))
+        try await client.writeChunk(logs.frame(ofFailure: failures.joined(separator: "; ")))
       }
       try await client.writeChunk(ByteBuffer())
     }
@@ -77,20 +77,23 @@ extension ClientSession {
       for try await part in try await gateway.logs(of: logs.service, range, on: node) {
         switch part {
         case .missing(let reason): failures.append(await missing(node, reason, in: logs))
-        case .lines(let lines):
-          var chunk = ByteBuffer()
-          for line in lines where logs.includes(line) {
-            loggedTasks.add(line, serviceID: logs.serviceID)
-            chunk.writeImmutableBuffer(logs.bytes(of: line))
-          }
-          // An empty chunk would end the response.
-          if chunk.readableBytes > 0 { try await client.writeChunk(chunk) }
+        case .lines(let lines): try await write(lines.filter(logs.includes), of: logs)
         }
       }
     } catch {
       failures.append(await missing(node, "\(error)", in: logs))
     }
     return failures
+  }
+
+  private func write(_ lines: [LogLine], of logs: LogRequest) async throws {
+    // An empty chunk would end the response.
+    guard !lines.isEmpty else { return }
+    var tasks: Set<TaskID> = []
+    for line in lines where tasks.insert(line.task).inserted {
+      loggedTasks.add(line, serviceID: logs.serviceID)
+    }
+    try await client.writeChunk(logs.frames(of: lines))
   }
 
   /// A followed stream may never end, so there the sentence is also sent at once, as a line of a task.
@@ -100,9 +103,8 @@ extension ClientSession {
       let line = LogLine(
         task: task, slot: 0, node: node, stream: .error,
         wallClockMilliseconds: Int64(Date().timeIntervalSince1970 * 1_000), text: "tercet: \(sentence)")
-      loggedTasks.add(line, serviceID: logs.serviceID)
       // A failure means that the client has left.
-      try? await client.writeChunk(logs.bytes(of: line))
+      try? await write([line], of: logs)
     }
     return sentence
   }

@@ -100,7 +100,7 @@ struct Logs: ClusterCommand {
     }
     let gaps = LogGaps(of: reader.subject)
     let entries = reader.entries(noting: gaps) { [json = cluster.json] in
-      LogEntry($0.wallClockMilliseconds, json ? LogText.json($0) : $0.text)
+      LogEntry($0.wallClockMilliseconds, json ? LogText.json(JSON.text($0).utf8) : $0.text)
     }
     try await LogEntry.showMerged(entries)
     gaps.report()

@@ -59,7 +59,7 @@ extension DatabaseCommand {
             lines.map { line in
               LogEntry(
                 line.wallClockMilliseconds,
-                json ? LogText.json(line) : text.line(line.text, of: line, from: node))
+                json ? LogText.json(line.json) : text.line(line.text, of: line, from: node))
             })
         }
       }

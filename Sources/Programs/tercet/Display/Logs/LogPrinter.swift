@@ -81,12 +81,19 @@ struct LogPrinter {
   }
 
   private func entries(of lines: [LogLine], _ format: inout LogText) -> [LogEntry] {
-    lines.filter { shows($0.task) }.map { line in
-      guard !json else { return LogEntry(line.wallClockMilliseconds, LogText.json(LogRecord(line))) }
-      let service = line.service.map { "\($0.dropFirst(scope.stack.count + 1))  " } ?? ""
-      let text = format.line(line.text, of: line, from: "\(service)\(line.node).\(line.slot)")
-      return LogEntry(line.wallClockMilliseconds, text)
+    var sources: [TaskID: String] = [:]
+    return lines.filter { shows($0.task) }.map { line in
+      guard !json else { return LogEntry(line.wallClockMilliseconds, LogText.json(line.printedJSON)) }
+      let source = sources[line.task] ?? self.source(of: line)
+      sources[line.task] = source
+      return LogEntry(line.wallClockMilliseconds, format.line(line.text, of: line, from: source))
     }
+  }
+
+  /// The columns between the time and the text, which all lines of a task share.
+  private func source(of line: LogLine) -> String {
+    let service = line.service.map { "\($0.dropFirst(scope.stack.count + 1))  " } ?? ""
+    return "\(service)\(line.node).\(line.slot)"
   }
 
   /// A node that does not answer is named for its missing lines.
@@ -119,26 +126,5 @@ struct LogPrinter {
       let new = await endings(at: managers).filter { shown.insert($0.task).inserted }
       LogEntry.show(entries(of: new, &format))
     }
-  }
-}
-
-/// A line with `--json`. It names its task as `tercet ps` does.
-private struct LogRecord: Encodable {
-  let service: String?
-  let task: String
-  let slot: Int
-  let node: String
-  let stream: LogLine.Stream
-  let wallClockMilliseconds: Int64
-  let text: String
-
-  init(_ line: LogLine) {
-    service = line.service
-    task = line.task.description
-    slot = line.slot
-    node = line.node
-    stream = line.stream
-    wallClockMilliseconds = line.wallClockMilliseconds
-    text = line.text
   }
 }
