@@ -229,18 +229,14 @@ struct ScheduleDrawing: Sendable {
   var longOutage: [Scenario.Step] {
     guard limits.allowsLastingFaults, !hasLoss, dice.isOne(in: 3, "long outage") else { return [] }
     let crashes = Array(repeating: Incident.container(.all, .crash), count: 6)
-    let slowStarts = [.docker(.all, .slowStart(.seconds(70)))] + crashes
     let outages: [[Incident]] = [
       [.haproxy(.all, .down)], [.postgres(.all, .freeze)], [.postgres(.all, .fill)],
-      [.docker(.all, .failing)] + crashes, slowStarts,
+      [.docker(.all, .failing)] + crashes, [.docker(.all, .slowStart(.seconds(70)))] + crashes,
       site.dataNodes.map { .freeze(.named($0.name)) },
     ]
     let outage = dice.pick(outages, "outage")
     guard outage.allSatisfy(limits.allowsIncident) else { return [] }
-    // The slow first start of a `stop-first` update is no outage, so such an update has to end first.
-    let trigger: Scenario.Trigger =
-      outage == slowStarts ? .when(.goal(.desiredIsActual), within: .seconds(30)) : .then(.seconds(10))
-    return [.init(trigger, outage), .init(.then(.seconds(65)), [.restore(.all)])]
+    return [.init(.then(.seconds(10)), outage), .init(.then(.seconds(65)), [.restore(.all)])]
   }
 
   /// Ends all faults soon after the last has begun.
