@@ -71,6 +71,50 @@ struct IncidentTests {
     await expect(["service_down"], within: 60)
   }
 
+  /// Deploys a new version, and replaces all tasks by its starting ones.
+  private func beginUpdate(_ policy: UpdatePolicy) async {
+    var stack = FakeManager.webStack(image: "web:2")
+    stack.services[0].update = policy
+    manager.decide(.deploy(stack))
+    await manager.place(Self.web)
+    await manager.reportTasks(.starting)
+  }
+
+  @Test(
+    "an update that keeps a task explains no outage",
+    arguments: [UpdatePolicy(order: .stopFirst), UpdatePolicy(parallelism: 0, order: .startFirst)])
+  mutating func outageDuringUpdate(policy: UpdatePolicy) async {
+    await expect([], within: 10)
+    await beginUpdate(policy)
+    await expect([], within: 25)
+    await expect(["service_down"], within: 15)
+  }
+
+  @Test("an update that stops all tasks at once may take ten minutes", arguments: [0, 2])
+  mutating func updateStopsAllTasks(parallelism: Int) async {
+    await expect([], within: 10)
+    await beginUpdate(UpdatePolicy(parallelism: parallelism))
+    await expect([], within: 590)
+    await expect(["service_down"], within: 60)
+  }
+
+  @Test("an update that follows a failure does not delay its alert")
+  mutating func updateAfterFailure() async {
+    await expect([], within: 10)
+    await manager.reportTasks(.unhealthy)
+    await expect([], within: 5)
+    await beginUpdate(UpdatePolicy(parallelism: 0))
+    await expect(["service_down"], within: 35)
+  }
+
+  @Test("a first start stays ordinary work when an update overtakes it")
+  mutating func updateDuringFirstStart() async {
+    await manager.reportTasks(.starting)
+    await expect([], within: 10)
+    await beginUpdate(UpdatePolicy(order: .startFirst))
+    await expect([], within: 300)
+  }
+
   @Test("a lost node's effects open no alert, but a later outage does")
   mutating func laterOutage() async {
     lose("b")

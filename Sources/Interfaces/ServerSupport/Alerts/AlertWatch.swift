@@ -18,6 +18,8 @@ package struct AlertWatch: Sendable {
   private var served: Set<TaskID> = []
   /// The services that have not served since a task failed. A backup or a deploy may place tasks that do not show it.
   private var failed: Set<String> = []
+  /// The services that served at the last evaluation; nil before the first.
+  private var lastServing: Set<String>?
   /// An index that every working manager has applied, and the one that takes its place when it is old enough.
   private var settledIndex: Index = 0
   private var recentIndex: (index: Index, at: Int64)?
@@ -61,6 +63,7 @@ package struct AlertWatch: Sendable {
     }
     let down = status.services.filter { $0.serving == 0 }
     failed = Set(down.filter { failed.contains($0.name) || hasFailed($0, reader) }.map(\.name))
+    lastServing = Set(status.services.filter { $0.serving > 0 }.map(\.name))
     let starting = down.filter { !failed.contains($0.name) && isStarting($0.name, status, reader) }
     var findings = AlertRules(
       status: status, losses: Dictionary(uniqueKeysWithValues: losses), starting: Set(starting.map(\.name)),
@@ -76,13 +79,27 @@ package struct AlertWatch: Sendable {
     return ledger.update(findings, at: now)
   }
 
-  /// Whether the service waits for the successors of failed tasks. Those of a rollback are first attempts.
+  /// Whether the service has failed tasks, or waits for their successors. Those of a rollback are first attempts.
   private func hasFailed(_ service: ClusterStatus.Service, _ reader: ViewReader) -> Bool {
     if let rollout = service.rollout, rollout.phase == .rollingBack, rollout.requested == nil { return true }
     guard let name = ServiceName(service.name) else { return false }
-    return reader.state.tasks(of: name).contains {
-      ($0.attempt > 0 || $0.followsUncountedFailure) && !served.contains($0.id)
+    // An update's new tasks are first attempts too, also if the tasks that they replace have failed.
+    let hasJustStopped = lastServing?.contains(service.name) ?? true
+    if hasJustStopped, updateKeepsTask(of: name, in: reader.state) { return true }
+    return reader.state.tasks(of: name).contains { task in
+      switch reader.report(of: task.id)?.phase {
+      case .ended(false, _)?, .unhealthy?: true
+      default: (task.attempt > 0 || task.followsUncountedFailure) && !served.contains(task.id)
+      }
     }
+  }
+
+  /// Whether the service is in an update that never stops all of its tasks, and no operation stops them either.
+  private func updateKeepsTask(of name: ServiceName, in state: State) -> Bool {
+    guard let service = state.services[name], service.isUpdating, state.desiredTasks(of: service) > 0,
+      !state.backups.isStoppedForRestore(stack: name.stack), state.storage.volumeStop(of: name) == nil
+    else { return false }
+    return !service.replacement.stopsAll(of: state.desiredTasks(of: service))
   }
 
   /// Whether the service only waits for its tasks' first start, as in a first deploy, a `stop-first` update or a

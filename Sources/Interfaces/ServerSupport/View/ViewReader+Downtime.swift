@@ -36,9 +36,8 @@ extension ViewReader {
       return fact
     }
     let count = trial.desiredTasks(of: service)
-    let parallelism = service.replacement.parallelism
     if count > 1 {
-      let isAllAtOnce = service.revision != before.revision && (parallelism == 0 || parallelism >= count)
+      let isAllAtOnce = service.revision != before.revision && service.replacement.stopsAll(of: count)
       return isAllAtOnce ? "\(fact); lower `update_config.parallelism`" : fact
     }
     let template = service.specification.template
@@ -53,6 +52,13 @@ extension ViewReader {
       template.sharesVolume(with: before.specification.template)
       ? ", if two containers may share its volumes" : ""
     return "\(fact); `update_config.order: start-first` avoids that\(condition)"
+  }
+}
+
+extension UpdatePolicy {
+  /// Whether an update of so many tasks stops the last of them before a new one is ready.
+  func stopsAll(of tasks: Int) -> Bool {
+    order == .stopFirst && (parallelism == 0 || parallelism >= tasks)
   }
 }
 

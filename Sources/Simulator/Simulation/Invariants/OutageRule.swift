@@ -120,11 +120,14 @@ extension ClusterSimulation {
     return database.members.isEmpty || database.upgrade?.phase == .converting
   }
 
-  /// Whether the service lacks only the first health check of its update's containers.
+  /// Whether the service lacks only the first health check of its update's containers, and no failure has taken the
+  /// former ones. Only a `stop-first` update of a single task stops all of them; no drawn update stops two at once.
   private func awaitsUpdatedTasks(_ name: ServiceName, in state: State) -> Bool {
     guard let service = state.services[name], service.rollout?.phase == .updating,
       !statusRule.outage.failedServices.contains(name)
     else { return false }
+    let stopsAll = service.specification.update.order == .stopFirst && state.desiredTasks(of: service) == 1
+    guard stopsAll || statusRule.outage.plannedAt != nil else { return false }
     let starting = machines.filter(\.isOn).flatMap(\.containers.running).filter {
       $0.isRunning && $0.health == .starting
     }
