@@ -26,7 +26,7 @@ struct Explore: AsyncParsableCommand {
   @Flag(
     help: """
       Print how often each operation was completed and hit by a fault, and for how much of the time each invariant \
-      was in force. Fail if there is a gap.
+      was in force. Fail if there is a gap. With --tolerated, judge only the time in force.
       """)
   var coverage = false
 
@@ -49,12 +49,13 @@ struct Explore: AsyncParsableCommand {
       covered.add(outcome.coverage)
       tally.printProgress()
     }
-    if coverage { report(covered) }
+    let gaps = length.tolerated ? covered.gapsOfToleratedFaults : covered.gaps
+    if coverage { report(covered, gaps: gaps) }
     tally.printSummary()
     if benchmark { tally.printSpeed() }
     if tally.failed > 0 { throw ExitCode(1) }
     try Interruption.check()
-    if coverage, !covered.gaps.isEmpty { throw ExitCode(1) }
+    if coverage, !gaps.isEmpty { throw ExitCode(1) }
   }
 
   private func report(_ excused: ExcuseTally) {
@@ -71,8 +72,8 @@ struct Explore: AsyncParsableCommand {
     }
   }
 
-  private func report(_ covered: Coverage) {
-    for (name, count) in covered.rows {
+  private func report(_ covered: Coverage, gaps: [String]) {
+    for (name, count) in covered.rows where !length.tolerated {
       console.line("\(name): \(count.completed) completed, \(count.hit) hit")
     }
     console.line(
@@ -82,12 +83,16 @@ struct Explore: AsyncParsableCommand {
         + "outages of a minute: \(covered.longOutages); seconds with deployers: \(covered.secondsWithDeployers)"
     )
     report(covered.excused)
-    guard !covered.gaps.isEmpty else { return }
+    guard !gaps.isEmpty else { return }
+    let remedy =
+      length.tolerated
+      ? "find the excuse that took the time in the invariant's line above, and the fault that caused it"
+      : "run at least 200 seeds; if a gap stays, correct that episode's prerequisites or weight in Scenario/Drawing"
     console.line(
       """
       FAILED coverage
-        \(covered.gaps.joined(separator: "; "))
-        run at least 200 seeds; if a gap stays, correct that episode's prerequisites or weight in Scenario/Drawing
+        \(gaps.joined(separator: "; "))
+        \(remedy)
       """)
   }
 }

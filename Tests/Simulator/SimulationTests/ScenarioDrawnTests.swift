@@ -36,6 +36,26 @@ struct ScenarioDrawnTests {
     }
   }
 
+  @Test("a run of tolerated faults is a file too, has no request, and ends each fault in time")
+  func toleratedFaults() throws {
+    for seed in UInt64(1)...40 {
+      let scenario = Scenario.toleratedFaults(seed: seed)
+      #expect(try Scenario(parsing: scenario.text, file: scenario.name) == scenario)
+      #expect(scenario.load.mix.allSatisfy { [.insert, .purge, .read].contains($0.kind) })
+      #expect(!scenario.steps.flatMap(\.incidents).contains { $0.isRequest })
+      var longest = -HarmRule.margin.milliseconds
+      for case .tolerance(let tolerance) in scenario.settings { longest += tolerance.milliseconds }
+      var began: Int?
+      for step in scenario.steps {
+        guard case .at(let time) = step.trigger else { continue }
+        let start = began ?? time.milliseconds
+        #expect(time.milliseconds - start <= longest)
+        began = step.incidents == [.restore(.all)] ? nil : start
+      }
+      #expect(began == nil)
+    }
+  }
+
   @Test("every kind of request and fault belongs to a topic of the short stories")
   func topics() {
     let steps = EpisodeDrawing.everyKind.filter {
@@ -108,7 +128,11 @@ struct ScenarioDrawnTests {
       at 5s     restore all
       """
     var run = ScenarioRun(try Scenario(parsing: text, file: "covered"), seed: 1)
-    let gaps = run.run().coverage.gaps
+    let coverage = run.run().coverage
+    #expect(
+      coverage.gapsOfToleratedFaults.contains(
+        "short-faults-do-no-harm was in force for less than 70% of the time"))
+    let gaps = coverage.gaps
     #expect(!gaps.contains { $0.hasPrefix("request promote ") || $0.hasPrefix("operation switchover ") })
     #expect(gaps.contains("request database backup never completed"))
     #expect(gaps.filter { $0.hasPrefix("request scale ") } == ["request scale was never hit by a fault"])

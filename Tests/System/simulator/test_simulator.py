@@ -72,6 +72,12 @@ def test_short_stories():
     simulate("explore", "--short", "--from-seed", 1, "--seeds", 400)
 
 
+@pytest.mark.parametrize("seeds", [8, pytest.param(300, marks=pytest.mark.full)], ids=["few", "many"])
+def test_tolerated_faults(seeds):
+    """They do no harm, and that rule is in force for most of the time."""
+    simulate("explore", "--tolerated", "--from-seed", 1, "--seeds", seeds, "--coverage")
+
+
 @pytest.mark.parametrize("options", [[], pytest.param(["--full"], marks=pytest.mark.full)], ids=["small", "large"])
 def test_database_search(options):
     simulator("check-database", *options)

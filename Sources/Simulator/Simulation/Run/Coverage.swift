@@ -59,11 +59,23 @@ public struct Coverage: Sendable {
       gaps.append("the deployers' invariants were in force for less than \(Self.deployersFloor)% of the time")
     }
     if longOutages == 0 { gaps.append("no outage lasted for a minute") }
-    return gaps
-      + Invariant.allCases.filter { excused.shareInForce($0) * 100 < Double(Self.floor(of: $0)) }.map {
-        "\($0.rawValue) was in force for less than \(Self.floor(of: $0))% of the time"
-      }
+    return gaps + Invariant.allCases.compactMap { gap(of: $0, below: Self.floor(of: $0)) }
   }
+
+  /// The gaps of runs that have only tolerated faults, in place of `gaps`.
+  public var gapsOfToleratedFaults: [String] {
+    [Invariant.shortFaultsDoNoHarm, .tasksStayUntilReplaced].compactMap {
+      gap(of: $0, below: Self.toleratedFaultsFloor)
+    }
+  }
+
+  private func gap(of invariant: Invariant, below floor: Int) -> String? {
+    guard excused.shareInForce(invariant) * 100 < Double(floor) else { return nil }
+    return "\(invariant.rawValue) was in force for less than \(floor)% of the time"
+  }
+
+  /// The percentage of the time for which the rules about harm must be in force in the runs that are made for them.
+  private static let toleratedFaultsFloor = 70
 
   /// The percentage of the time that must have deployers. No excuse suspends their invariants in those runs.
   private static let deployersFloor = 12

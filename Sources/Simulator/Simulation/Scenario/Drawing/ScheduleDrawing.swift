@@ -36,7 +36,7 @@ struct ScheduleDrawing: Sendable {
     self.dice = dice
     // A site of several parts has more ways to fall apart.
     let hasOpening = site.nodes.count > 2 && dice.below(12, "opening") < (site.has(.stacks) ? 7 : 1)
-    openingStart = site.hasShortFaults ? 3_000 + 2 * (site.toleranceMilliseconds + 1_500) : 0
+    openingStart = site.hasShortFaults ? site.endOfShortFaults(rounds: 2) : 0
     start = openingStart + (hasOpening ? (28_000 + site.extraMilliseconds) / limits.pace : 0)
     span = dice.isOne(in: 20, "long") ? 80_000 : hasOpening ? 8_000 : 20_000
     let sample = EpisodeDrawing(site: site, dice: dice)
@@ -71,7 +71,8 @@ struct ScheduleDrawing: Sendable {
       (featured?.role != .loss && hasLoss ? [.loss] : [])
       + Array(repeating: .fault, count: faults * scale)
       + Array(repeating: .request, count: requests * scale - (featured == nil ? 0 : 1))
-    var timed = shortFaults + opening + (site.layoutDeployment?.steps(from: start) ?? []) + upgrades
+    var timed =
+      shortFaults(rounds: 2) + opening + (site.layoutDeployment?.steps(from: start) ?? []) + upgrades
     // No further episode has a step before this time.
     var calm = featured.map { $0.lead + (site.layout == nil ? 500 : 2_000) } ?? 0
     timed += featured?.steps(from: start + calm) ?? []
@@ -146,11 +147,11 @@ struct ScheduleDrawing: Sendable {
 
   // MARK: The frame
 
-  /// Two rounds of one or two faults, which meet a calm cluster and end a second before the tolerance, or earlier.
-  private var shortFaults: [Episode.Step] {
+  /// Rounds of one or two faults, which meet a calm cluster and end a second before the tolerance, or earlier.
+  func shortFaults(rounds: Int) -> [Episode.Step] {
     guard site.hasShortFaults else { return [] }
     let longest = site.toleranceMilliseconds - 1_000
-    return (0..<2).flatMap { round -> [Episode.Step] in
+    return (0..<rounds).flatMap { round -> [Episode.Step] in
       let drawing = EpisodeDrawing(site: site, dice: dice.own("short faults", round))
       let time = 1_500 + dice.below(500, "first short fault") + round * (longest + 2_500)
       let length = drawing.dice.isOne(in: 3, "shorter") ? 1 + drawing.dice.below(longest, "length") : longest

@@ -61,6 +61,9 @@ struct SiteDrawing: Sendable {
   /// How much later than at the shortest tolerance a silent node is given up.
   var extraMilliseconds: Int { toleranceMilliseconds - 600 }
 
+  /// The time by which the rounds of `ScheduleDrawing.shortFaults` are over, in milliseconds.
+  func endOfShortFaults(rounds: Int) -> Int { 3_000 + rounds * (toleranceMilliseconds + 1_500) }
+
   /// The further stacks, each of which has a database of its name.
   var stackNames: [String] {
     for case .stacks(let stacks) in settings { return stacks.map(\.name.rawValue) }
