@@ -132,7 +132,7 @@ extension ClusterSimulation {
     operations.upgrades[place].isRolledBack = isRolledBack
     guard isRolledBack, !known.isRolledBack else { return }
     beginHistory(of: name, with: known.rows, on: primary)
-    operations.rolledBackAt = newestState?.appliedIndex ?? 0
+    if database.stack == ExampleStack.web.stack { operations.rolledBackAt = newestState?.appliedIndex ?? 0 }
     counters[.rollbacks] += 1
   }
 

@@ -30,7 +30,7 @@ struct OperationLedger: Sendable {
   var volumePoints: [String: RestorePoint] = [:]
   var conversions: [DataLine] = []
   var upgrades: [CommittedUpgrade] = []
-  /// The entry of the last rollback of an upgrade, which ends the stack's tasks.
+  /// The entry of the last rollback of an upgrade in the example's stack, which ends that stack's tasks.
   var rolledBackAt: Index = 0
   /// The log's tasks as last seen.
   var tasks = SortedMap<TaskID, DesiredTask>()
