@@ -78,21 +78,33 @@ extension ClusterSimulation {
     let waiting = volumes.isActive ? waitingServices(in: state).flatMap { state.tasks(of: $0.name) } : []
     let down = waiting.map(\.id).filter { task in !machines.contains { $0.containers.runs(task) } }
     return taken.lazy.map { machines[$0] }.filter(\.node.runsContainers).compactMap { machine in
-      (machine.planShortfall(state, down: down) ?? machine.routeShortfall(state)
+      let partial = (machine.network.plan?.partialPorts ?? []).filter { hasClosedTask(at: $0, in: state) }
+      return
+        (machine.planShortfall(state, down: down, partialPorts: partial) ?? machine.routeShortfall(state)
         ?? machine.clearTextRoute(state)).map {
           "\(machine.name): \($0)"
         }
     }.first
   }
+
+  /// Whether a container of the service at the address does not take connections to the port.
+  private func hasClosedTask(at port: NetworkPlan.ServicePort, in state: State) -> Bool {
+    machines.flatMap(\.containers.running).contains { container in
+      guard state.network?.serviceAddresses[container.identity.service] == port.address else { return false }
+      return container.isOnLoopback || !(container.listeners ?? []).contains { $0.port == port.port }
+    }
+  }
 }
 
 extension Machine {
-  fileprivate func planShortfall(_ state: State, down: [TaskID]) -> String? {
+  /// - Parameter partialPorts: they follow from the programs' sockets, which the state does not have.
+  fileprivate func planShortfall(_ state: State, down: [TaskID], partialPorts: [NetworkPlan.ServicePort])
+    -> String?
+  {
     var desired = state.networkPlan(for: name) { task, _ in
       state.tasks[task]?.isDone == false && !down.contains(task)
     }
-    // These follow from the programs' sockets, which the state does not have.
-    desired?.partialPorts = network.plan?.partialPorts ?? []
+    desired?.partialPorts = partialPorts
     return desired != nil && network.plan == desired && !network.hasDrifted
       ? nil : "its network is out of date"
   }
