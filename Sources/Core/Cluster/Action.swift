@@ -4,6 +4,9 @@ public import Raft
 /// lost, so drivers make each one idempotent.
 public indirect enum Action: Hashable, Sendable {
   case runTask(TaskLaunch)
+  /// Runs the health check of a starting container once, as the engine would. It is done if the check passes, and does not
+  /// end while the check's command runs.
+  case checkTask(TaskID, containerName: String)
   /// Waits until the load balancer has no open requests to a task that it no longer routes to, or until the
   /// timeout.
   case drainTask(TaskID, containerName: String, timeout: Duration)
@@ -36,6 +39,7 @@ extension Action {
   package var summary: String {
     switch self {
     case .runTask(let launch): "run \(launch.task.containerName)"
+    case .checkTask(_, let name): "check \(name) ahead of its interval"
     case .drainTask(_, let name, _): "drain \(name)"
     case .removeTask(_, let name, _): "remove \(name)"
     case .killTask(_, let name): "kill \(name), whose shared volume is no longer mounted"

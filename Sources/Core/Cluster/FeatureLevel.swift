@@ -57,6 +57,8 @@ extension FeatureLevel {
   static let withdrawsUploads = FeatureLevel(rawValue: 13)
   /// A restore reads the repository's copy of the primary's unfinished WAL segment.
   static let restoresOpenSegments = FeatureLevel(rawValue: 13)
+  /// Every leader reads `TaskReport.awaitsOwnCheck`, so a node may report a task as ready after an early check.
+  public static let checksEarly = FeatureLevel(rawValue: 13)
   /// A database can have a `ClientScope`.
   public static let scopesDatabaseClients = FeatureLevel(rawValue: 13)
   /// The rollback of a major upgrade replaces the stack's tasks and flushes its caches, as a restore does.

@@ -82,6 +82,7 @@ package struct Reconciler: Sendable {
     network.run(pass, state, into: &batch)
     mounts.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)
+    batch.nextPass = min(batch.nextPass, services.nextEarlyCheck)
     pass.facts.waitingRuns = backupTurns.decide(state, pass.facts, at: now)
     volumes.run(pass, state, into: &batch)
     runDatabases(&pass, state, into: &batch)
@@ -240,6 +241,8 @@ extension Action {
   var retryKey: RetryKey {
     switch self {
     case .runTask(let launch): RetryKey(target: .container(launch.task.containerName), word: "run")
+    // A target of its own, so that a slow check does not delay the container's stop.
+    case .checkTask(_, let name): RetryKey(target: .earlyCheck(of: name), word: "check")
     case .drainTask(_, let name, _): RetryKey(target: .container(name), word: "drain")
     case .removeTask(_, let name, _): RetryKey(target: .container(name), word: "remove")
     case .killTask(_, let name): RetryKey(target: .container(name), word: "kill")

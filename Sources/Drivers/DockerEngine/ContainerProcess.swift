@@ -1,4 +1,5 @@
 internal import Foundation
+internal import Glibc
 
 /// The main process of a running container, as `/proc` shows it.
 struct ContainerProcess: Sendable {
@@ -11,6 +12,14 @@ struct ContainerProcess: Sendable {
     directory = "\(processDirectory)/\(process)"
     self.container = container
     guard isInContainer else { return nil }
+  }
+
+  /// Kills a process if this PID namespace shows it as one of the container's.
+  static func kill(_ process: Int, in container: String) {
+    guard process > 1, let id = pid_t(exactly: process),
+      ContainerProcess(process, container: container) != nil
+    else { return }
+    Glibc.kill(id, SIGKILL)
   }
 
   /// The process ID may have been reused, or belong to another PID namespace.

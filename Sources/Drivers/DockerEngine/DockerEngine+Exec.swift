@@ -66,17 +66,33 @@ extension DockerEngine {
     guard let container = try await details(of: task.containerName),
       container.label(Labels.cluster) == cluster
     else { throw DockerError.refused(what: what, status: 404, reason: "the container does not exist") }
-    let create = try EngineRequest(.post, "/containers/\(container.id)/exec", what: what).body(command)
-    let id = try await client.send(create).decode(ExecCreated.self).id
+    let id = try await createExec(command, in: container.id, what: what)
+    return try await runExec(id, of: command, what: what, started: started, output: output)
+  }
+
+  /// - Returns: the ID of the command, which has not started yet.
+  func createExec(_ command: ExecCommand, in container: String, what: String) async throws -> String {
+    let create = try EngineRequest(.post, "/containers/\(container)/exec", what: what).body(command)
+    return try await client.send(create).decode(ExecCreated.self).id
+  }
+
+  /// - Returns: the command's exit code.
+  func runExec(
+    _ id: String, of command: ExecCommand, what: String, started: (ExecProcess) async throws -> Void,
+    output: (LogLine.Stream, ByteBuffer) async throws -> Void
+  ) async throws -> Int {
     let body = #"{"Detach":false,"Tty":\#(command.hasTerminal)}"#
     try await relay(
       "/exec/\(percentEncoded(id))", "start", body: body, hasTerminal: command.hasTerminal, what: what,
       started: started, output: output)
     return try await waitFor(every: .milliseconds(50)) { () -> Int? in
-      let state = try await client.send(EngineRequest(.get, "/exec/\(id)/json", what: what)).decode(
-        ExecState.self)
-      return state.isRunning == true ? nil : state.exitCode
+      let state = try await execState(id, what: what)
+      return state.isRunning ? nil : state.exitCode
     }
+  }
+
+  func execState(_ id: String, what: String) async throws -> ExecState {
+    try await client.send(EngineRequest(.get, "/exec/\(id)/json", what: what)).decode(ExecState.self)
   }
 
   /// Connects to the streams of a command or a container, and passes its output on until it ends.
@@ -149,11 +165,25 @@ private struct ExecCreated: Decodable {
   enum CodingKeys: String, CodingKey { case id = "Id" }
 }
 
-private struct ExecState: Decodable {
-  let isRunning: Bool?
-  let exitCode: Int?
+/// `GET /exec/{id}/json`
+struct ExecState: Decodable, Sendable {
+  private struct Command: Decodable, Sendable {
+    let entrypoint: String?
+    let arguments: [String]?
+  }
 
-  enum CodingKeys: String, CodingKey {
+  @DefaultEmpty var isRunning: Bool
+  let exitCode: Int?
+  /// In the engine's PID namespace; 0 before it has started.
+  let process: Int?
+  private let command: Command?
+
+  /// As in `ExecCommand`.
+  var arguments: [String] { [command?.entrypoint ?? ""] + (command?.arguments ?? []) }
+
+  private enum CodingKeys: String, CodingKey {
+    case process = "Pid"
+    case command = "ProcessConfig"
     case isRunning = "Running"
     case exitCode = "ExitCode"
   }

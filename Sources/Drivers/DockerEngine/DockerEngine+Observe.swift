@@ -30,13 +30,17 @@ extension DockerEngine {
     if observation.health != .unchecked {
       observation.checkTime = (details.config.healthcheck ?? .init()).checkTime
     }
+    if observation.health == .starting, details.config.checkCommand != nil {
+      observation.earlyCheck = .pending
+      if let check = details.state.health?.checks?.last, check.exitCode != 0 {
+        observation.failedCheckMilliseconds = check.start.flatMap { Timestamp.milliseconds($0) } ?? 0
+      }
+    }
     var inspection = Inspection(observation: observation)
     inspection.process = details.state.process.flatMap {
       ContainerProcess($0, container: details.id, in: processDirectory)
     }
-    inspection.isFailing =
-      observation.health == .unhealthy
-      || observation.health == .healthy && details.state.health?.failures ?? 0 > 0
+    inspection.isFailing = observation.health == .unhealthy || details.state.health?.failures ?? 0 > 0
     inspection.readListeners(
       after: last, age: .milliseconds(Int(Self.now(CLOCK_REALTIME) - observation.startedMilliseconds)))
     return inspection

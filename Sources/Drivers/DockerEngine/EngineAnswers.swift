@@ -127,6 +127,8 @@ package struct ContainerDetails: Decodable, Sendable {
   let hostConfig: HostConfig?
   package let networkSettings: NetworkSettings?
   let mounts: [ContainerSummary.MountPoint]?
+  /// The commands that run in it, the engine's own health check included.
+  let executions: [String]?
 
   package struct State: Decodable, Sendable {
     package let status: String
@@ -160,8 +162,11 @@ package struct ContainerDetails: Decodable, Sendable {
     struct Check: Decodable, Sendable {
       let exitCode: Int?
       let output: String?
+      /// RFC 3339 with nanoseconds.
+      let start: String?
 
       enum CodingKeys: String, CodingKey {
+        case start = "Start"
         case exitCode = "ExitCode"
         case output = "Output"
       }
@@ -187,6 +192,7 @@ package struct ContainerDetails: Decodable, Sendable {
     let stopTimeoutSeconds: Int?
     /// The engine has merged it with the image's.
     let healthcheck: CheckSettings?
+    let shell: [String]?
 
     enum CodingKeys: String, CodingKey {
       case labels = "Labels"
@@ -195,6 +201,20 @@ package struct ContainerDetails: Decodable, Sendable {
       case hasTerminal = "Tty"
       case stopTimeoutSeconds = "StopTimeout"
       case healthcheck = "Healthcheck"
+      case shell = "Shell"
+    }
+
+    /// The health check's command as the engine builds it (moby, `daemon/health.go`); nil without a check.
+    var checkCommand: [String]? {
+      guard let test = healthcheck?.test, test.count > 1 else { return nil }
+      let arguments = Array(test.dropFirst())
+      switch test[0] {
+      case "CMD": return arguments
+      case "CMD-SHELL":
+        guard let shell, !shell.isEmpty else { return ["/bin/sh", "-c"] + arguments }
+        return shell + arguments
+      default: return nil
+      }
     }
   }
 
@@ -203,11 +223,19 @@ package struct ContainerDetails: Decodable, Sendable {
     var interval: Int64?
     var timeout: Int64?
     var retries: Int64?
+    var test: [String]?
 
     enum CodingKeys: String, CodingKey {
+      case test = "Test"
       case interval = "Interval"
       case timeout = "Timeout"
       case retries = "Retries"
+    }
+
+    /// The limit of one check. It is at most a day, so that an image's absurd value cannot overflow.
+    var timeLimit: Duration {
+      guard let timeout, timeout > 0 else { return .seconds(30) }
+      return min(Duration(nanoseconds: timeout), .seconds(86_400))
     }
 
     /// See `ContainerObservation.checkTime`. It is at most a year, so that an image's absurd values cannot overflow.
@@ -264,6 +292,7 @@ package struct ContainerDetails: Decodable, Sendable {
     case created = "Created"
     case state = "State"
     case config = "Config"
+    case executions = "ExecIDs"
     case mounts = "Mounts"
     case hostConfig = "HostConfig"
     case networkSettings = "NetworkSettings"

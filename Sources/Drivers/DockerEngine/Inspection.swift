@@ -9,7 +9,7 @@ struct Inspection: Sendable {
   var observation: ContainerObservation
   /// Nil unless the container runs and its process can be seen.
   var process: ContainerProcess?
-  /// The container is unhealthy, or it is healthy and its last check has failed.
+  /// The container is unhealthy, or its last check has failed and counts towards its `retries`.
   var isFailing = false
   private var lastRead: (time: ContinuousClock.Instant, age: Duration)?
 

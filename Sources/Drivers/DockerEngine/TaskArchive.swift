@@ -10,6 +10,7 @@ internal import Support
 ///   before it. All are encrypted, because output may hold secrets.
 /// - `TASK.started` marks a task that must not start again, until the task is removed.
 /// - `TASK.healthy` marks a running task that has passed its health check. Docker keeps only the last five results.
+/// - `TASK.early` marks a running task that has passed only an early check, of which Docker knows nothing.
 actor TaskArchive {
   /// Each copy keeps a removed container's log on Docker's disk.
   private static let maximumCopiesOfSlot = 3
@@ -23,6 +24,7 @@ actor TaskArchive {
   /// The container's name and ID, separated by a space.
   private var started: [TaskID: String] = [:]
   private var onceHealthy: Set<TaskID> = []
+  private var passedEarly: Set<TaskID> = []
   /// The containers that this process is stopping: their exit is not a failure.
   private(set) var stopping: Set<String> = []
 
@@ -31,6 +33,7 @@ actor TaskArchive {
     var index = ArchiveIndex()
     var started = [TaskID: String]()
     var onceHealthy = Set<TaskID>()
+    var passedEarly = Set<TaskID>()
     var segments: [LogSegment] = []
     // Sorted, so that a record is read before its tail.
     for name in directory.names.sorted() {
@@ -40,6 +43,8 @@ actor TaskArchive {
         started[task] = contents(of: "\(path)/\(name)")
       } else if parts.last == "healthy" {
         onceHealthy.insert(task)
+      } else if parts.last == "early" {
+        passedEarly.insert(task)
       } else if let segment = LogSegment(name: name) {
         segments.append(segment)
       } else if parts.last == "log", index.entries[task] != nil {
@@ -67,11 +72,12 @@ actor TaskArchive {
     self.index = index
     self.started = started
     self.onceHealthy = onceHealthy
+    self.passedEarly = passedEarly
   }
 
   // MARK: Tasks that were healthy
 
-  /// Takes all containers of the node, and returns them with `wasHealthy`.
+  /// Takes all containers of the node, and returns them with `wasHealthy` and their early passes.
   func recordHealth(of containers: [ContainerObservation]) -> [ContainerObservation] {
     let running = containers.filter { $0.condition == .running }
     for task in onceHealthy.subtracting(running.map(\.task)) {
@@ -80,16 +86,30 @@ actor TaskArchive {
     }
     for container in running where container.health == .healthy && !onceHealthy.contains(container.task) {
       onceHealthy.insert(container.task)
-      // It is not synchronized, because a crash of the machine ends the container too.
-      attempt("cannot save that a task is healthy") {
-        try directory.create()
-        try Data().write(to: URL(fileURLWithPath: path(container.task, "healthy")))
-      }
+      saveHealthMark("healthy", of: container.task)
+    }
+    for task in passedEarly.subtracting(running.filter { $0.health != .healthy }.map(\.task)) {
+      passedEarly.remove(task)
+      unlink(path(task, "early"))
     }
     return containers.map { container in
       var container = container
       container.wasHealthy = container.health == .unhealthy && onceHealthy.contains(container.task)
+      if passedEarly.contains(container.task) { container.earlyCheck = .passed }
       return container
+    }
+  }
+
+  func markEarlyPass(of task: TaskID) {
+    passedEarly.insert(task)
+    saveHealthMark("early", of: task)
+  }
+
+  /// The file is not synchronized, because a crash of the machine ends the container too.
+  private func saveHealthMark(_ kind: String, of task: TaskID) {
+    attempt("cannot save that a task is healthy") {
+      try directory.create()
+      try Data().write(to: URL(fileURLWithPath: path(task, kind)))
     }
   }
 

@@ -45,6 +45,8 @@ public struct Drivers: Sendable {
       guard let containers else { return .notManaged("containers") }
       defer { volumes?.didLaunch(launch) }
       return await containers.perform(runTask: localize(launch)) { try await volumes?.verify(launch) }
+    case .checkTask(let task, let name):
+      return await containers?.perform(checkTask: task, containerName: name) ?? .notManaged("containers")
     case .drainTask(let task, _, let timeout):
       await balancer?.finishRequests(of: task, within: timeout)
       return .done

@@ -14,6 +14,8 @@ struct Scene {
   var onceHealthy: Set<TaskID> = []
   /// The unhealthy tasks that show no progress. Looked up only.
   var hung: Set<TaskID> = []
+  /// The tasks that have passed only an early check, with whether their own check has failed since. Looked up only.
+  var earlyPasses: [TaskID: ContainerObservation.EarlyCheck] = [:]
   /// Whether the programs accept connections once they have started.
   var programsListen = true
   /// See `Report.memoryLimitBytes`; for every node.
@@ -196,6 +198,8 @@ struct Scene {
       var seen = TaskReport(task: task.id, name: task.containerName, phase: phase)
       seen.wasHealthy = phase == .unhealthy && onceHealthy.contains(task.id)
       seen.identity = task.identity
+      seen.awaitsOwnCheck = earlyPasses[task.id] != nil
+      seen.failsOwnCheck = earlyPasses[task.id] == .contradicted
       seen.isHung = seen.wasHealthy && hung.contains(task.id)
       seen.listensOnPort = programsListen && [.healthy, .serving, .unhealthy].contains(phase)
       if onLoopback.contains(task.id) {

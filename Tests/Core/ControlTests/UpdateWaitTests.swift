@@ -345,7 +345,13 @@ extension UpdateWaitTests {
       for task in scene.state.tasks.keys { scene.phases[task] = .starting }
     }
     #expect(running == "db=1")
-    for task in scene.state.tasks.keys { scene.phases[task] = .serving }
+    for task in scene.state.tasks.keys {
+      scene.phases[task] = .serving
+      scene.earlyPasses[task] = .passed
+    }
+    pass()
+    #expect(running == "db=1", "an early check does not count")
+    scene.earlyPasses = [:]
     pass()
     #expect(running == "db=1 migrate=1")
   }

@@ -15,6 +15,17 @@ public struct ContainerObservation: Hashable, Sendable {
     case unhealthy = 3
   }
 
+  /// The state of the checks that the node runs ahead of the engine's own. It ends when one of those passes.
+  public enum EarlyCheck: Hashable, Sendable {
+    /// The driver knows no command to run, or the engine's own check has passed.
+    case unavailable
+    case pending
+    /// The driver remembers that across restarts of `tercetd`.
+    case passed
+    /// The engine's own check has failed since the pass. The reconciler derives that; no driver reports it.
+    case contradicted
+  }
+
   /// From the container's labels, like `identity`.
   public var task: TaskID
   public var identity: TaskIdentity
@@ -25,6 +36,9 @@ public struct ContainerObservation: Hashable, Sendable {
   public var health: Health
   /// It is unhealthy, and has passed its check before. The driver remembers that across restarts of `tercetd`.
   public var wasHealthy = false
+  public var earlyCheck = EarlyCheck.unavailable
+  /// When the engine began the last failed check of the starting container, like `startedMilliseconds`; 0 if none has failed.
+  public var failedCheckMilliseconds: Int64 = 0
   /// Where the node reaches its ports; nil before it runs.
   public var address: String?
   /// Milliseconds since 1970 by the engine's clock; 0 before it ran.
@@ -54,6 +68,11 @@ public struct ContainerObservation: Hashable, Sendable {
   }
 
   public var hasExited: Bool { if case .exited = condition { true } else { false } }
+
+  /// It runs and has passed an early check, and the engine has no verdict yet.
+  public var hasPassedEarly: Bool {
+    condition == .running && health == .starting && (earlyCheck == .passed || earlyCheck == .contradicted)
+  }
 }
 
 public struct BalancerObservation: Hashable, Sendable {
@@ -131,7 +150,7 @@ public struct TaskReport: Hashable, Sendable {
   public var sidePorts: [Int] = []
   /// Docker's ID of the container; empty before it is created, and for an orphan.
   public var container = ""
-  /// It is unhealthy, and has passed its check before, so it may only be busy.
+  /// It is unhealthy, and has passed its check before, perhaps early, so it may only be busy.
   public var wasHealthy = false
   /// It is unhealthy, and gets traffic because no other task of its service serves.
   public var isLastResort = false
@@ -145,6 +164,10 @@ public struct TaskReport: Hashable, Sendable {
   public var awaitsPorts = false
   /// The ports of `awaitsPorts`, as far as their numbers are known.
   public var missingPorts: [Int] = []
+  /// It has passed only an early check, and never the engine's own. It may be unhealthy by now.
+  public var awaitsOwnCheck = false
+  /// It awaits its own check, which has failed since the early pass. Its `retries` are not used up yet.
+  public var failsOwnCheck = false
 
   public init(task: TaskID, name: String, phase: Phase) {
     self.task = task

@@ -72,14 +72,14 @@ extension JobPlan {
     return "it waits for service \(other) to be ready"
   }
 
-  /// Whether a task of the service is ready, and no update is about to replace that task.
+  /// Whether a task of the service is ready by its own check, and no update is about to replace that task.
   private func isReady(_ other: ServiceName) -> Bool {
     guard let service = input.state.services[other], input.state.desiredTasks(of: service) > 0 else {
       return true
     }
     if let rollout = service.rollout, rollout.isMoving, !service.isUnderWatch { return false }
     return input.index.tasks(of: other).contains {
-      $0.isDone || input.standing(of: $0, in: service).isServing
+      $0.isDone || input.isProven($0, in: service)
     }
   }
 
@@ -133,7 +133,7 @@ extension JobPlan {
     let tasks = input.index.tasks(of: owner)
     guard !tasks.contains(where: { input.hasOrphan(of: owner, slot: $0.slot) }) else { return false }
     guard let rollout = service.rollout else {
-      return tasks.count { input.standing(of: $0, in: service).isServing }
+      return tasks.count { input.isProven($0, in: service) }
         >= input.state.desiredTasks(of: service)
     }
     return !rollout.isMoving && !rollout.isPaused

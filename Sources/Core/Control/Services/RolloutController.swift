@@ -40,7 +40,7 @@ extension ServicePlan {
     }
     // No place can be updated.
     if present == 0, !places.isEmpty, missing == 0 { return }
-    if updated == present, isQuiet, places.count >= input.state.desiredTasks(of: service) {
+    if updated == present, isQuiet, !awaitsOwnChecks, places.count >= input.state.desiredTasks(of: service) {
       // Watch the last ones for a while before the update counts as a success.
       if timers.hasHeld(
         .rolloutComplete(name, to: rollout.to), for: places.isEmpty ? .zero : policy.monitor, &pass)
@@ -135,7 +135,7 @@ extension ServicePlan {
     }
     let inProgress = present + missing - serving - updated
     let limit = policy.parallelism == 0 ? Int.max : policy.parallelism
-    guard serving > 0, inProgress < limit else { return }
+    guard serving > 0, inProgress < limit, !isEarlyPassInDoubt else { return }
     if updated > 0, !timers.hasHeld(.rolloutMayGoOn(name, updated: updated), for: policy.delay, &pass) {
       return
     }

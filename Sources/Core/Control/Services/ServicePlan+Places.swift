@@ -121,7 +121,7 @@ extension ServicePlan {
       && !older.contains(where: \.standing.isGood)
     let serves =
       (newest.standing.isServing || moves) && contribution(of: newest) == .serves
-      && !awaitsCache(of: newest, replacing: older)
+      && !awaitsCache(of: newest, replacing: older) && !needsOwnCheck(newest)
     switch newest.standing {
     case _ where serves:
       for old in older where !staysForVisitors(old) && mayStop(old, successor: .works, &timers, &pass) {

@@ -16,13 +16,14 @@ final class ServiceSurvey: Sendable {
   init?(of name: ServiceName, in index: TaskIndex, pinnedTo pinnedNode: String?) {
     guard let service = index.layout.services[name]?.admitted else { return nil }
     let isGlobal = service.specification.mode == .global
+    let isOnTrial = service.rollout.map { $0.isMoving || $0.isPaused } ?? false
     let tasks = index.tasks(of: name)
     var places: [Place] = []
     for (position, task) in tasks.enumerated() {
       let entry = Place.Entry(
         task, at: position, phase: index.phase(of: task),
         standing: index.standing(of: task, in: service, pinnedTo: pinnedNode),
-        facts: index.facts(of: task))
+        facts: index.facts(of: task), isOnTrial: isOnTrial)
       // The tasks come by slot.
       let last = places.last?.slot == task.slot ? places.count - 1 : nil
       let known = isGlobal ? places.firstIndex { $0.slot == task.slot && $0.node == task.node } : last
@@ -55,18 +56,27 @@ struct Place {
     /// It may recover, but its node sees no progress.
     let isHung: Bool
     let listensOnPort: Bool
+    /// See `TaskReport.awaitsOwnCheck`.
+    let awaitsOwnCheck: Bool
+    /// See `TaskReport.failsOwnCheck`.
+    let failsOwnCheck: Bool
 
+    /// - Parameter isOnTrial: the service's rollout is unfinished, so an early pass does not show that a version works.
     init(
       _ task: DesiredTask, at position: Int, phase: TaskReport.Phase?, standing: Standing,
-      facts: TaskIndex.Facts?
+      facts: TaskIndex.Facts?, isOnTrial: Bool
     ) {
       self.task = task
       self.position = position
       self.phase = phase
       self.standing = standing
-      mayRecover = phase == .unhealthy && standing.isFailed && facts?.wasHealthy ?? false
+      let awaitsOwnCheck = facts?.awaitsOwnCheck ?? false
+      self.awaitsOwnCheck = awaitsOwnCheck
+      let hasWorked = (facts?.wasHealthy ?? false) && !(isOnTrial && awaitsOwnCheck)
+      mayRecover = phase == .unhealthy && standing.isFailed && hasWorked
       isHung = mayRecover && facts?.isHung ?? false
       listensOnPort = facts?.listensOnPort ?? false
+      failsOwnCheck = facts?.failsOwnCheck ?? false
     }
   }
 

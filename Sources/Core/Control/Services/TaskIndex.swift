@@ -8,6 +8,8 @@ final class TaskIndex: Sendable {
     let wasHealthy: Bool
     let isHung: Bool
     let listensOnPort: Bool
+    let awaitsOwnCheck: Bool
+    let failsOwnCheck: Bool
   }
 
   static let empty = TaskIndex(.empty, reported: SortedMap(), engineless: [])
@@ -32,7 +34,8 @@ final class TaskIndex: Sendable {
           guard tasks[position].node == node else { continue }
           facts[position] = Facts(
             phase: seen.phase, wasHealthy: seen.wasHealthy, isHung: seen.isHung,
-            listensOnPort: seen.mayListen)
+            listensOnPort: seen.mayListen, awaitsOwnCheck: seen.awaitsOwnCheck,
+            failsOwnCheck: seen.failsOwnCheck)
         } else if !seen.phase.hasEnded {
           orphans.append((node, seen))
         }

@@ -2,10 +2,17 @@ import Cluster
 import Timing
 
 extension ContainerObservation {
-  var isHealthy: Bool { condition == .running && (health == .healthy || health == .unchecked) }
+  var isHealthy: Bool {
+    condition == .running && (health == .healthy || health == .unchecked) || hasPassedEarly
+  }
 
   /// Whether it fails a check that it has passed before. It is then either busy or hung.
-  var mayRecover: Bool { condition == .running && health == .unhealthy && wasHealthy }
+  var mayRecover: Bool {
+    condition == .running && health == .unhealthy && wasHealthy || hasFailedAfterEarlyPass
+  }
+
+  /// It has had traffic since its early pass, so a spike may be the cause.
+  var hasFailedAfterEarlyPass: Bool { condition == .running && health == .unhealthy && earlyCheck == .passed }
 
   /// Whether it has also shown no progress for as long as its check takes to fail. A container whose progress the driver
   /// cannot see counts as busy.
@@ -22,10 +29,11 @@ extension ContainerObservation {
   /// that ended with the engine counts as failed even with code 0, at the risk of repeating a job that
   /// finished at that moment.
   func goingOn(from before: [ContainerObservation], afterAbsence wasAway: Bool) -> ContainerObservation {
-    guard let last = before.first(where: { $0.task == task && $0.container == container }) else {
-      return self
-    }
     var same = self
+    guard let last = before.first(where: { $0.task == task && $0.container == container }) else {
+      same.followEarlyCheck(after: nil)
+      return same
+    }
     if condition == .running { same.listeners = listeners ?? last.listeners }
     // A slow engine may not have told when it began.
     let hasRunOn =
@@ -35,6 +43,7 @@ extension ContainerObservation {
     {
       same.health = .healthy
     }
+    same.followEarlyCheck(after: hasRunOn ? last : nil)
     if startedMilliseconds > 0, case .exited(0, _, _) = condition,
       last.condition == Self.endedWithEngine || wasAway && last.condition == .running
     {

@@ -8,6 +8,8 @@ struct LocalTask: Hashable, Sendable {
   /// How long the container may take to stop. It is Docker's default for a task that this process never saw in the log.
   var gracePeriod = Duration.seconds(10)
   var ports = PortWatch()
+  /// Nil until its first early check.
+  var earlyChecks: EarlyCheckPace?
   /// For a task that starts once: the last observation of its container after that start.
   var job: StartedJob?
   /// The container failed its health check when the log removed its task.

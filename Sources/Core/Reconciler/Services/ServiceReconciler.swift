@@ -32,6 +32,8 @@ struct ServiceReconciler: Sendable {
   var balancing: Balancing?
   /// The names of the anonymous volumes whose service calls them disposable, or did so until it was removed.
   var disposableVolumes: [String] = []
+  /// When the first pause between two early checks ends.
+  var nextEarlyCheck = Instant.never
 
   // MARK: Derived
   private var ownTaskLists = Memo<OwnTask.Source, [OwnTask]>()
@@ -131,6 +133,7 @@ extension ServiceReconciler: ResourceReconciler {
         stopOrphans(besides: needed, pass, state, &desired)
       }
     }
+    checkStartingContainers(of: tasks, state, at: now, &desired)
     deleteUnneededVolumes(tasks, pass, state, &desired)
     desired += fetches
   }
@@ -159,7 +162,12 @@ extension ServiceReconciler: ResourceReconciler {
     }
   }
 
+  mutating func didStart(_ action: Action, at now: Instant) {
+    if case .checkTask(let task, _) = action { didStartCheck(of: task, at: now) }
+  }
+
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
+    if case .checkTask(let task, _) = action { return didCheck(task, hasPassed: result == .done, at: now) }
     if case .fetchImage(let image) = action { return didFetch(image, result, at: now) }
     if case .runTask(let launch) = action, result == .lacksImage { return awaitImage(of: launch, at: now) }
     noteFault(of: action, result, at: now)

@@ -22,6 +22,12 @@ extension ViewReader {
     {
       status.rollout?.reason = disclose(reason, ofStack: name.stack)
     }
+    if service.rollout?.phase == .updating, status.rollout?.reason == nil,
+      tasks.allSatisfy({ $0.revision == service.revision }),
+      tasks.contains(where: { report(of: $0.id)?.awaitsOwnCheck ?? false })
+    {
+      status.rollout?.reason = "it stays under watch until each new task has passed a regular health check"
+    }
     if service.isUnderWatch, let awaited = state.awaitedUpdate(of: name) {
       status.rollout?.reason = "it stays under watch until \(awaited) has finished"
     }

@@ -147,7 +147,8 @@ extension ClusterSimulation {
           guard let application = machine.containers.applications[container.task], application.service == name
           else { continue }
           isHealthy =
-            isHealthy && container.isHealthy && application.busy == nil && state.tasks.has(container.task)
+            isHealthy && container.isHealthy && !container.hasPassedEarly && application.busy == nil
+            && state.tasks.has(container.task)
           for place in zones.indices where zones[place].name == machine.zone { zones[place].tasks += 1 }
         }
       }
@@ -255,7 +256,8 @@ extension ClusterSimulation {
       where other.sharesSlot(with: original) && other.task > original.task
         && other.startedMilliseconds < back.milliseconds
       {
-        guard let ready = machines[host].containers.applications[other.task]?.healthyAt,
+        guard let application = machines[host].containers.applications[other.task],
+          let ready = application.passedEarlyAt ?? application.healthyAt,
           ready - back > HarmRule.clearLead
         else { continue }
         violate(

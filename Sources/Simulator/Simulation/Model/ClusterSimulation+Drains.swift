@@ -129,7 +129,7 @@ extension ClusterSimulation {
     return state.nodes.values.allSatisfy { $0.health == .ready }
       && state.databases.values.allSatisfy { !$0.isPaused && $0.specification.zones.count > 1 }
       && (templates + state.services.values.map(\.specification.template)).allSatisfy {
-        [nil, .healthy, .slow].contains(images[$0.image])
+        [nil, .healthy, .slow, .lateCheck].contains(images[$0.image])
       }
   }
 

@@ -241,6 +241,7 @@ public struct ClusterSimulation: Sendable {
     indirect case told(machine: Int, life: Int, Manager.ActionID, Action, ActionResult)
     case observe(machine: Int)
     case notice(machine: Int)
+    /// A result of Docker's own check; `starting` for a failure with retries left.
     case health(machine: Int, TaskID, ContainerObservation.Health)
     case walArrives(String, from: Int, to: Int, Int)
     case flushReported(String, from: Int, to: Int, Int)
@@ -341,7 +342,11 @@ public struct ClusterSimulation: Sendable {
       observe(index)
     case .health(let index, let task, .healthy) where awaitsStartLock(task, on: index):
       schedule(.health(machine: index, task, .healthy), after: Self.lockRetry)
+    case .health(let index, let task, .starting):
+      machines[index].containers.failCheck(of: task, at: time)
+      changed(index)
     case .health(let index, let task, let health):
+      noteVerdict(health, of: task, on: index)
       machines[index].containers.setHealth(health, of: task, at: time)
       if health == .healthy, machines[index].containers.runs(task) { operations.healthy.insert(task) }
       changed(index)

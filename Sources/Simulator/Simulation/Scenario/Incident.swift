@@ -196,6 +196,22 @@ public enum ImageNature: String, Hashable, Sendable, CaseIterable {
   case loopback
   /// No registry has it.
   case missing
+  /// It passes an early check within a second, and Docker's own check after 12 s.
+  case lateCheck = "late-check"
+  /// It passes an early check within a second, and then fails Docker's own checks. It is unhealthy after 12 s.
+  case falseStart = "false-start"
+
+  /// Whether it is ready before Docker's first check. The model gives the other natures no early checks.
+  var passesEarly: Bool { self == .lateCheck || self == .falseStart }
+
+  /// The nature with the same verdict of Docker's own check that passes an early check first; itself if there is none.
+  var passingEarly: ImageNature {
+    switch self {
+    case .slow: .lateCheck
+    case .neverHealthy: .falseStart
+    case .healthy, .broken, .loopback, .missing, .lateCheck, .falseStart: self
+    }
+  }
 }
 
 public enum ServerFault: String, Hashable, Sendable, CaseIterable {

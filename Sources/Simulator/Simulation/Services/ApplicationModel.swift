@@ -34,6 +34,11 @@ struct ApplicationModel: Sendable {
   var wasHealthy: Bool { healthyAt != nil }
   /// The result of its first check, which a slow start delays.
   var firstHealth: ContainerObservation.Health?
+  /// From when it passes an early check; nil if it gets none.
+  var passesEarlyFrom: Instant?
+  var passedEarlyAt: Instant?
+  /// It passed early during its own revision's update, which has to wait for Docker's verdict.
+  var holdsUpdate = false
   /// The time in which its queue is not empty.
   var busy: Range<Instant>?
   /// It is unhealthy only because of its queue.

@@ -12,6 +12,7 @@ extension ClusterSimulation {
       switch action {
       case .runTask(let launch) where !holds(launch.imageRequest, on: index): .milliseconds(2)
       case .runTask: .milliseconds(400) + machine.containers.extraTime
+      case .checkTask: .milliseconds(80) + machine.containers.extraTime
       case .drainTask: .milliseconds(20)
       case .deleteAnonymousVolume: .milliseconds(30)
       case .removeTask, .killTask: .milliseconds(300) + machine.containers.extraTime
@@ -96,6 +97,7 @@ extension ClusterSimulation {
       case .runTask(let launch):
         verifyVolumes(of: launch, on: index) ?? verifyMounts(of: launch, on: index)
           ?? inEngine(on: index) { $0.run(launch, on: index) }
+      case .checkTask(let task, _): checkEarly(task, on: index)
       case .drainTask: .done
       case .deleteAnonymousVolume(let name): inEngine(on: index) { $0.deleteAnonymousVolume(name, on: index) }
       case .removeTask(let task, let name, _):
@@ -177,6 +179,10 @@ extension ClusterSimulation {
     }
     if agentsAreCaches || hasPurger, launch.task.service == ExampleStack.agent {
       machines[index].contained[launch.task.containerName] = CacheModel(canFlush: !hasPurger)
+    }
+    if nature == .falseStart {
+      let firstCheck = ContainerModel.lateVerdictTime.divided(by: 4)
+      schedule(.health(machine: index, launch.task.id, .starting), after: firstCheck)
     }
     schedule(.health(machine: index, launch.task.id, started.health), after: started.healthAfter)
   }

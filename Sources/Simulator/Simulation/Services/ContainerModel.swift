@@ -10,6 +10,9 @@ public struct ContainerModel: Sendable {
   var isDown = false
   var extraTime = Duration.zero
   static let usualStartTime = Duration.milliseconds(300)
+  /// The times of an image that `passesEarly`: its program is up, and Docker has a verdict.
+  private static let earlyStartTime = Duration.milliseconds(500)
+  static let lateVerdictTime = Duration.seconds(12)
   /// A new container passes its health check after this time at the earliest.
   var startTime = Duration.zero
   private(set) var applications = SmallMap<TaskID, ApplicationModel>()
@@ -67,6 +70,7 @@ public struct ContainerModel: Sendable {
     if launch.network?.isTransitional == false { joined.insert(launch.task.id) }
     container.startedMilliseconds = now.nanoseconds / 1_000_000
     container.sharedMounts = instances
+    if isChecked, nature.passesEarly { container.earlyCheck = .pending }
     if nature == .broken { container.condition = .exited(code: 1, outOfMemory: false, message: "broken") }
     let isLocal = nature == .loopback && !launch.template.ports.isEmpty
     container.listeners = ports.map { ListeningSocket(address: isLocal ? .loopback : .wildcard, port: $0) }
@@ -74,11 +78,16 @@ public struct ContainerModel: Sendable {
     running.insert(container, at: place)
     applications[launch.task.id] = ApplicationModel(launch)
     guard isChecked else { return nil }
+    if nature.passesEarly {
+      applications[launch.task.id]?.passesEarlyFrom = now + max(Self.earlyStartTime, startTime)
+    }
     let usual: Started? =
       switch nature {
       case .healthy, .loopback: Started(healthAfter: Self.usualStartTime, health: .healthy)
       case .slow: Started(healthAfter: .seconds(8), health: .healthy)
       case .neverHealthy: Started(healthAfter: .seconds(3), health: .unhealthy)
+      case .lateCheck: Started(healthAfter: Self.lateVerdictTime, health: .healthy)
+      case .falseStart: Started(healthAfter: Self.lateVerdictTime, health: .unhealthy)
       case .broken, .missing: nil
       }
     guard let usual, usual.healthAfter < startTime else { return usual }
@@ -182,8 +191,33 @@ public struct ContainerModel: Sendable {
     // The end of a slow start brings the first check forward, so its result comes twice.
     guard applications[task]?.wasHealthy != true else { return }
     running[place].health = health
-    if health == .healthy { applications[task]?.healthyAt = now }
+    if health == .healthy {
+      applications[task]?.healthyAt = now
+      running[place].earlyCheck = .unavailable
+    }
     applications[task]?.firstHealth = nil
+  }
+
+  /// Returns whether the check passes. The container keeps the pass, as the real driver's mark on disk does.
+  ///
+  /// - Parameter holdsUpdate: see `ApplicationModel.holdsUpdate`.
+  mutating func checkEarly(_ task: TaskID, holdsUpdate: Bool, at now: Instant) -> Bool {
+    guard let place = startingPlace(of: task), let from = applications[task]?.passesEarlyFrom, from <= now
+    else { return false }
+    running[place].earlyCheck = .passed
+    applications[task]?.passedEarlyAt = now
+    applications[task]?.holdsUpdate = holdsUpdate
+    return true
+  }
+
+  /// Docker's own check fails, and has retries left.
+  mutating func failCheck(of task: TaskID, at now: Instant) {
+    guard let place = startingPlace(of: task) else { return }
+    running[place].failedCheckMilliseconds = now.nanoseconds / 1_000_000
+  }
+
+  private func startingPlace(of task: TaskID) -> Int? {
+    running.firstIndex { $0.task == task && $0.isRunning && $0.health == .starting }
   }
 
   /// A container ends by itself; says whether it ran.
@@ -351,7 +385,9 @@ extension ContainerObservation {
 
   var isRunning: Bool { if case .running = condition { true } else { false } }
   /// Whether it works, which takes more than Docker's health check.
-  var isHealthy: Bool { isRunning && (health == .healthy || health == .unchecked) && !isOnLoopback }
+  var isHealthy: Bool {
+    isRunning && (health == .healthy || health == .unchecked || hasPassedEarly) && !isOnLoopback
+  }
   var isOnLoopback: Bool { listeners?.first?.address == .loopback }
 }
 

@@ -194,7 +194,7 @@ extension EpisodeDrawing {
     }
     var episode = fault.at(0, ask: deploying(image))
     if dice.isOne(in: 2, "only replica") { episode = episode.at(-1_000, ask: .scale(1)) }
-    guard nature != .slow, dice.isOne(in: 2, "stays bad") else {
+    guard nature != .slow, nature != .lateCheck, dice.isOne(in: 2, "stays bad") else {
       return episode.at(5_000 + length, .image(image, .healthy))
     }
     let end = (nature == .loopback ? 40_000 : 30_000) + site.extraMilliseconds

@@ -23,7 +23,10 @@ struct EpisodeDrawing: Sendable {
   /// One incident of every kind that a scenario can have.
   static var everyKind: [Incident] {
     let site = SiteDrawing(seed: 0, limits: .init())
-    return Verb.allCases.flatMap(EpisodeDrawing(site: site, dice: site.dice).incidents)
+    let drawing = EpisodeDrawing(site: site, dice: site.dice)
+    // One draw has either the images that pass an early check or their counterparts.
+    let images = ImageNature.allCases.map { Incident.image(drawing.image, $0) }
+    return Verb.allCases.flatMap { $0 == .image ? images : drawing.incidents(of: $0) }
   }
 
   /// One incident of each kind that begins with the verb, always in the same order.
@@ -68,7 +71,11 @@ struct EpisodeDrawing: Sendable {
         .docker(host, $0.fault(time: $0 == .slowStart ? delay * 5 : delay))
       }
     case .container: return ContainerFault.allCases.map { .container(host, $0) }
-    case .image: return ImageNature.allCases.map { .image(image, $0) }
+    case .image:
+      let passesEarly = dice.isOne(in: 2, "early pass")
+      return ImageNature.allCases.filter { !$0.passesEarly }.map {
+        .image(image, passesEarly ? $0.passingEarly : $0)
+      }
     case .postgres:
       // The invariants are not known to hold if an unobserved server meets other faults.
       let faults = ServerFault.allCases.filter { $0 != .unobserved }
