@@ -27,18 +27,19 @@ public struct SecretList: Hashable, Codable, Sendable {
 
     public var id: SecretID { SecretID(kind, name) }
 
-    package init(_ secret: StoredSecret, in state: State) {
+    /// - Parameter isOfCertificate: whether one of the cluster's certificates provides the secret.
+    package init(_ secret: StoredSecret, users: SecretUsers.Users, isOfCertificate: Bool) {
       kind = secret.id.kind
       name = secret.id.name
       version = secret.current
       stack = secret.stack
       bytes = secret.content(of: secret.current)?.bytes.count ?? 0
       updatedMilliseconds = secret.updatedMilliseconds
-      services = state.services.using(secret.id).map(\.description)
-      databases = state.databases.using(secret.id)
-      if case let users = state.volumes.using(secret.id), !users.isEmpty { volumes = users }
+      services = users.services.map(\.description)
+      databases = users.databases
+      if !users.volumes.isEmpty { volumes = users.volumes }
       // Mounts of a certificate name no version, so a stack file has none to compare.
-      if state.certificates.providing(secret.id) != nil { version = nil }
+      if isOfCertificate { version = nil }
     }
   }
 

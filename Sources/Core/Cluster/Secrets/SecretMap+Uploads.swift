@@ -14,7 +14,8 @@ extension SecretMap {
         makeRoom(forUploadOf: version.content.bytes.count)
       }
     } else if !counts(secret) {
-      try checkRoom(for: version.content.bytes.count, of: secret.id)
+      var room = SecretRoom(in: self)
+      try room.take(for: version, of: secret.id)
     }
     store(version, of: secret.id)
   }
@@ -30,13 +31,12 @@ extension SecretMap {
   /// An import mounts earlier versions, which its deploy does not define.
   func checkRoom(forUploadsMountedBy stack: Stack) throws(SecretRefusal) {
     var seen: Set<SecretDefinition> = []
-    var bytes = 0
+    var room = SecretRoom(in: self)
     for mount in stack.services.flatMap({ $0.template.secrets ?? [] }) {
       guard let stored = version(mount.version, of: mount.id), stored.isPending,
         seen.insert(SecretDefinition(mount.id, version: stored.version, content: nil)).inserted
       else { continue }
-      bytes += stored.content.bytes.count
-      try checkRoom(for: bytes, of: mount.id)
+      try room.take(for: stored, of: mount.id)
     }
   }
 

@@ -32,9 +32,12 @@ extension SecretMap {
   /// With the version of each mount, and with the databases' values.
   func resolved(_ stack: Stack, certificates: CertificateMap) throws(SecretRefusal) -> Stack {
     var stack = stack.resolvingSecretVersions { self[$0]?.current }
-    let provided = certificates.values.flatMap(\.files)
-    for id in provided {
-      for place in stack.services.indices { stack.services[place].template.setVersion(nil, of: id) }
+    // Looked up only, never iterated.
+    let provided = Set(certificates.values.flatMap(\.files))
+    for (place, service) in stack.services.enumerated() {
+      for mount in service.template.secrets ?? [] where provided.contains(mount.id) {
+        stack.services[place].template.setVersion(nil, of: mount.id)
+      }
     }
     for service in stack.services {
       let mounts = service.template.secrets ?? []
@@ -114,8 +117,15 @@ extension SecretMap {
   // MARK: Versions
 
   mutating func makeCurrent(_ secret: SecretDefinition, stack: String?, time: Int64) throws(SecretRefusal) {
+    var room = SecretRoom(in: self)
+    try makeCurrent(secret, stack: stack, time: time, room: &room)
+  }
+
+  mutating func makeCurrent(_ secret: SecretDefinition, stack: String?, time: Int64, room: inout SecretRoom)
+    throws(SecretRefusal)
+  {
     var version = try checkedVersion(of: secret)
-    if !counts(secret) { try checkRoom(for: version.content.bytes.count, of: secret.id) }
+    if !counts(secret) { try room.take(for: version, of: secret.id) }
     version.unstage()
     version.isPending = false
     store(version, of: secret.id)
@@ -166,21 +176,17 @@ extension SecretMap {
     return !stored.isPending
   }
 
-  func checkRoom(for bytes: Int, of id: SecretID) throws(SecretRefusal) {
-    let total = values.lazy.flatMap(\.versions).reduce(0) { $0 + ($1.isPending ? 0 : $1.content.bytes.count) }
-    guard total + bytes <= Self.maximumSecretBytes else {
-      throw SecretRefusal(
-        "\(id): secrets and configs are limited to \(Self.maximumSecretBytes >> 20) MiB in all; remove some")
-    }
-  }
-
   /// Drops the versions that are neither current, nor staged, nor mounted by a revision that is kept. A claimed version is
   /// pending while it is only staged.
   mutating func forgetUnusedVersions(of services: ServiceMap, time: Int64) {
-    for secret in values where secret.versions.contains(where: { $0.version != secret.current }) {
+    let candidates = values.filter { secret in secret.versions.contains { $0.version != secret.current } }
+    guard !candidates.isEmpty else { return }
+    let mounted = services.mountedSecretVersions
+    for secret in candidates {
       var rest = secret
       rest.versions = secret.versions.compactMap { stored in
-        let isUsed = stored.version == secret.current || services.isMounted(stored.version, of: secret.id)
+        let isUsed =
+          stored.version == secret.current || mounted[secret.id, default: []].contains(stored.version)
         let isStaged = stored.stagedMilliseconds.map { time &- $0 < Self.stagingMilliseconds } ?? false
         var version = stored
         version.isPending = !isUsed && stored.claims > 0
@@ -193,12 +199,15 @@ extension SecretMap {
 }
 
 extension ServiceMap {
-  fileprivate func isMounted(_ version: String, of id: SecretID) -> Bool {
-    values.contains { service in
-      service.revisions.contains { revision in
-        revision.template.secrets?.contains { $0.id == id && $0.version == version } == true
+  /// The versions that the kept revisions mount. Looked up only, never iterated.
+  fileprivate var mountedSecretVersions: [SecretID: Set<String>] {
+    var versions: [SecretID: Set<String>] = [:]
+    for revision in values.lazy.flatMap(\.revisions) {
+      for mount in revision.template.secrets ?? [] {
+        if let version = mount.version { versions[mount.id, default: []].insert(version) }
       }
     }
+    return versions
   }
 }
 

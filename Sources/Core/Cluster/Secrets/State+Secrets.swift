@@ -9,17 +9,21 @@ extension State {
     let earlierDatabases = databases
     defer { recordFormerLogins(since: earlierDatabases, before) }
     guard stack.hasSecrets || !secrets.isEmpty else { return deploy(stack) }
-    let changed = (stack.secrets ?? []).filter { before[$0.id]?.current != $0.version }
+    // Other stacks may declare the stack's secrets `external`.
+    let others = SecretUsers(in: self, besides: stack.name)
+    let changedForOthers = (stack.secrets ?? []).filter {
+      before[$0.id]?.current != $0.version && others.isUsed($0.id)
+    }
+    var room = SecretRoom(in: secrets)
     var outcome: Outcome
     do throws(SecretRefusal) {
-      for secret in stack.secrets ?? [] { try define(secret, by: stack.name, time: time) }
-      for secret in changed {
+      for secret in stack.secrets ?? [] { try define(secret, by: stack.name, time: time, room: &room) }
+      for secret in changedForOthers {
         _ = try resolvedDatabases(using: secret.id, besides: stack.name)
         try checkServices(using: secret, besides: stack.name)
       }
       outcome = deploy(try secrets.resolved(stack, certificates: certificates))
-      // Other stacks may declare them `external`.
-      for secret in changed where !outcome.isRefused {
+      for secret in changedForOthers where !outcome.isRefused {
         try updateUsers(of: secret, besides: stack.name)
       }
     } catch {
@@ -33,7 +37,9 @@ extension State {
     return secrets == before ? outcome : .accepted
   }
 
-  private mutating func define(_ secret: SecretDefinition, by stack: String, time: Int64)
+  private mutating func define(
+    _ secret: SecretDefinition, by stack: String, time: Int64, room: inout SecretRoom
+  )
     throws(SecretRefusal)
   {
     try checkNoCertificateProvides(secret.id)
@@ -45,7 +51,7 @@ extension State {
         "\(secret.id) exists with other content, from \(owner); declare it `external`, or give it another name"
       )
     }
-    try secrets.makeCurrent(secret, stack: stack, time: time)
+    try secrets.makeCurrent(secret, stack: stack, time: time, room: &room)
   }
 
   private func checkNoCertificateProvides(_ id: SecretID) throws(SecretRefusal) {
@@ -57,21 +63,14 @@ extension State {
   /// an operator created.
   mutating func releaseSecrets(of stack: String, keeping kept: [SecretID] = []) {
     let kept = Set(kept)
+    let users = SecretUsers(in: self)
     for secret in secrets.values where secret.stack == stack && !kept.contains(secret.id) {
-      let isUsed = !users(of: secret.id).isEmpty
+      let isUsed = !users[secret.id].descriptions.isEmpty
       secrets.update(secret.id) {
         $0.stack = nil
         $0.current = isUsed ? $0.current : nil
       }
     }
-  }
-
-  private func users(of id: SecretID) -> [String] {
-    let ordering = certificates.declared.filter { $0.specification.usedSecrets.contains(id) }
-    let names: [String] =
-      services.using(id).map(\.description) + services.routing(with: id).map { "the routes of \($0)" }
-    return names + databases.using(id).map { "database \($0)" }
-      + ordering.map { "certificate \($0.name)" } + volumes.using(id).map { "volume \($0)" }
   }
 
   // MARK: Operators' changes
@@ -165,7 +164,7 @@ extension State {
   private mutating func removeSecret(_ id: SecretID) throws(SecretRefusal) {
     try checkNoCertificateProvides(id)
     guard let secret = secrets[id], secret.current != nil else { throw SecretRefusal("there is no \(id)") }
-    let users = users(of: id)
+    let users = SecretUsers(in: self)[id].descriptions
     guard users.isEmpty else { throw SecretRefusal("\(id) is used by \(users.joined(separator: ", "))") }
     secrets.update(id) {
       $0.current = nil

@@ -71,10 +71,11 @@ extension SwarmView {
 
   /// The IDs tell whether the mounted versions are the current ones, which can change after a service was written.
   func addSecretIDs(to container: inout JSON, of template: TaskTemplate) {
+    let versions = Dictionary((template.secrets ?? []).map { ($0.id, $0.version) }) { first, _ in first }
     for kind in [SecretID.Kind.secret, .config] {
       container[kind.field + "s"]?.updateItems { reference in
         let secret = SecretID(kind, reference[kind.field + "Name"]?.text ?? "")
-        let version = template.secrets?.first { $0.id == secret }?.version
+        let version = versions[secret, default: nil]
         let isCurrent = version == nil || version == state.secrets[secret]?.current
         reference[kind.field + "ID"] = .string(id(secret, isCurrent: isCurrent))
       }

@@ -158,6 +158,20 @@ struct StateSecretTests {
     #expect(replica.apply(create("more", bytes: 1)).isRefused)
   }
 
+  @Test("the secrets of one deploy share the room that is left, and a stored version takes none")
+  mutating func roomInDeploy() {
+    let large = SecretContent([UInt8](repeating: 1, count: 1 << 20))
+    let all = (1...33).map { SecretDefinition(SecretID(.secret, "s\($0)"), version: "1", content: large) }
+    var stack = Stack(name: "vault")
+    stack.secrets = Array(all.prefix(31))
+    replica.accept(.deploy(stack))
+    stack.secrets = all
+    let refusal = replica.apply(.deploy(stack)).refusalText
+    #expect(refusal == "secret s33: secrets and configs are limited to 32 MiB in all; remove some")
+    stack.secrets = Array(all.prefix(32))
+    replica.accept(.deploy(stack))
+  }
+
   @Test("content is Base64 in JSON, and is in no description")
   func json() throws {
     for count in 0..<40 {
