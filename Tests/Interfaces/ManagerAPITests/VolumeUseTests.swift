@@ -51,6 +51,28 @@ struct VolumeUseTests {
     #expect(uses.obstacle(toDeleting: "shop_old") != nil)
   }
 
+  @Test("the index of all volumes answers as the questions about one volume do")
+  func index() async {
+    let manager = FakeManager()
+    manager.registerNodes()
+    manager.decide(.deploy(Self.stack(mounting: "media", "/srv//files")))
+    manager.decide(.deploy(Self.stack("blog", mounting: "media", reads: true)))
+    manager.decide(.deploy(Self.stack("wiki", mounting: "wiki_pages")))
+    let shop = ServiceName(stack: "shop", service: "web")
+    let revision = await manager.view().state.services[shop]?.revision ?? 0
+    manager.decide(
+      .assign(remove: [], add: [Assignment(service: shop, slot: 1, node: "a", revision: revision)]))
+    let state = await manager.view().state
+    let index = VolumeIndex(state.storage)
+    for source in ["media", "/srv/files", "wiki_pages", "unknown"] {
+      #expect(index.users(of: source) == state.services.users(of: [source]))
+      #expect(index.writers(of: source) == state.services.users(of: [source], writing: true))
+      #expect(index.dataNodes(of: source) == state.storage.dataNodes(ofVolume: source))
+    }
+    #expect(index.dataNodes(of: "media") == ["a"])
+    #expect(state.services.withCommonStorage == [shop, ServiceName(stack: "blog", service: "web")])
+  }
+
   @Test("a removed stack owns the volumes with its prefix that it has mounted")
   func owners() async {
     let uses = await Self.uses(

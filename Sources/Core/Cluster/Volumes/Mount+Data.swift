@@ -75,7 +75,8 @@ extension TaskTemplate {
 
 extension [String] {
   func sharesVolume(with other: [String]) -> Bool {
-    contains { other.contains($0) && !Placeholder.differsByService($0) }
+    let others = Set(other)
+    return contains { others.contains($0) && !Placeholder.differsByService($0) }
   }
 }
 

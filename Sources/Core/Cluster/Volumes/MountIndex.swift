@@ -21,3 +21,21 @@ struct MountIndex {
   /// Sorted.
   func writers(of volume: String) -> [ServiceName] { writers[volume] ?? [] }
 }
+
+extension ServiceMap {
+  /// The services that mount a volume or a host path which another service mounts too, in any kept revision. Any other
+  /// service is a pin group of its own, which spares a search through the volumes of all services. Looked up only.
+  package var withCommonStorage: Set<ServiceName> {
+    var firstUsers: [String: ServiceName] = [:]
+    var found: Set<ServiceName> = []
+    for (name, service) in self {
+      let templates = [service.specification.template] + service.revisions.map(\.template)
+      for mount in templates.flatMap(\.mounts) where !mount.source.isEmpty {
+        let first = firstUsers[mount.storageName] ?? name
+        firstUsers[mount.storageName] = first
+        if first != name { found.formUnion([first, name]) }
+      }
+    }
+    return found
+  }
+}

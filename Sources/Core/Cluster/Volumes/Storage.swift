@@ -21,19 +21,35 @@ public struct Storage {
   }
   var pins: any VolumePins { volumeHomes.inForce(at: log.level, or: volumeRecords) }
 
+  /// The place of a service's data.
+  enum WriterPlace {
+    case pinned(node: String)
+    case unpinned(hosts: [String])
+  }
+
+  func place(ofWriter name: ServiceName) -> WriterPlace {
+    if let pinned = pins.pinnedNode(of: name) { return .pinned(node: pinned) }
+    let hosts = tasks.of(name).filter { !$0.isDone }.map(\.node)
+    return .unpinned(hosts: hosts.isEmpty ? [pins.previousNode(of: name, slot: 1)].compactMap(\.self) : hosts)
+  }
+
   /// The nodes on which the volume's writers have their data, sorted. Jobs count only if nothing else writes.
   public func dataNodes(ofVolume source: String) -> [String] {
-    let writers = services.users(of: [source], writing: true)
+    dataNodes(ofVolume: source, writers: services.users(of: [source], writing: true), place: place(ofWriter:))
+  }
+
+  func dataNodes(ofVolume source: String, writers: [ServiceName], place: (ServiceName) -> WriterPlace)
+    -> [String]
+  {
     let steady = writers.filter { !jobs.has($0) }
     var found: Set<String> = []
     for name in steady.isEmpty ? writers : steady {
-      if let pinned = pins.pinnedNode(of: name) {
+      switch place(name) {
+      case .pinned(let pinned):
         let homes = pins.homeNodes(ofVolume: source, for: name)
         found.insert(homes.contains(pinned) ? pinned : homes.first ?? pinned)
-        continue
+      case .unpinned(let hosts): found.formUnion(hosts)
       }
-      let hosts = tasks.of(name).filter { !$0.isDone }.map(\.node)
-      found.formUnion(hosts.isEmpty ? [pins.previousNode(of: name, slot: 1)].compactMap(\.self) : hosts)
     }
     return found.sorted()
   }

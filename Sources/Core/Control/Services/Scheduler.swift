@@ -43,6 +43,7 @@ struct Scheduler {
   var countsMemoryLimits = false
   /// The drained nodes that `placeReturning` may use.
   private var returnNodes: [String] = []
+  private lazy var servicesWithCommonStorage = input.state.services.withCommonStorage
 
   /// `input.index` must have been built.
   init(_ input: ControllerInput, settings: ControlSettings, setbacks: Setbacks) {
@@ -108,7 +109,9 @@ struct Scheduler {
       return .failure(
         Unplaceable(service: name, reasons: [volume.description]))
     }
-    let group = input.state.pins.pinGroup(of: input.state.services.updatedService(of: name) ?? name)
+    let owner = input.state.services.updatedService(of: name) ?? name
+    let mayShare = owner != name || servicesWithCommonStorage.contains(name)
+    let group = mayShare ? input.state.pins.pinGroup(of: owner) : [name]
     let previous = slot.flatMap {
       input.state.pins.previousNode(of: name, slot: $0) ?? input.currentVolume(of: name, slot: $0)?.node
     }
@@ -116,7 +119,8 @@ struct Scheduler {
     var reasons: [String] = []
     var best: Rank?
     for node in input.state.nodes.values where node.description.runsContainers {
-      let candidate = rank(node, name, service, spread, group: group, previous: previous)
+      var candidate = rank(node, name, service, spread, group: group, previous: previous)
+      if mayShare { candidate.separations += separations(of: name, service.specification, on: node) }
       // Obstacles cost more to find than ranks. While no node fits, none is skipped, so `reasons` is complete.
       if let best, best < candidate { continue }
       if let reason = obstacle(for: name, service, revision: revision, on: node) {
@@ -127,7 +131,7 @@ struct Scheduler {
     }
     guard let best else { return .failure(Unplaceable(service: name, reasons: reasons)) }
     count(name, on: best.name)
-    if input.state.pins.sharesVolumes(name) {
+    if mayShare, input.state.pins.sharesVolumes(name) {
       assumed = assumed ?? input.state
       assumed?.assume(Assignment(service: name, slot: slot ?? 1, node: best.name, revision: revision))
     }
@@ -246,8 +250,7 @@ struct Scheduler {
   ) -> Rank {
     Rank(
       isAvoided: avoids(node.name, for: name) || input.state.pins.releasedNode(of: name) == node.name ? 1 : 0,
-      separations: separations(of: name, service.specification, on: node)
-        + group.count { !input.state.services.fits($0, on: input.state.nodes[node.name]) },
+      separations: group.count { !input.state.services.fits($0, on: input.state.nodes[node.name]) },
       isCutOff: input.site(of: name.stack)?.other.zone == node.zone,
       zone: spread.zones[node.zone] ?? 0,
       labels: spread.labels.map { $0.counts[node.label($0.name)] ?? 0 },

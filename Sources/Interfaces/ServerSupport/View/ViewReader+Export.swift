@@ -102,8 +102,9 @@ extension ViewReader {
     let unprotected = volumes().filter(\.isUnprotected).map(\.source)
     let mounts = state.services.values.flatMap(\.specification.template.mounts)
     let read = Set(mounts.filter { $0.isReadOnly && $0.isLocalStorage }.map(\.source))
+    let index = VolumeIndex(state.storage)
     return unprotected.map { "\($0.hasPrefix("/") ? "host path" : "volume") \($0) has no backup" }
-      + read.filter { !state.isShared($0) && state.services.users(of: [$0], writing: true).isEmpty }.sorted()
+      + read.filter { !state.isShared($0) && index.writers(of: $0).isEmpty }.sorted()
       .map {
         "\($0) is mounted from the nodes"
       }

@@ -7,16 +7,21 @@ import Timing
 extension ViewReader {
   /// All services, or those of one stack, by name.
   package func services(ofStack stack: String? = nil) -> [ServiceStatus] {
-    state.services.filter { stack == nil || $0.0.stack == stack }.map { status(of: $0.0, $0.1) }
+    let sharing = state.services.withCommonStorage
+    return state.services.filter { stack == nil || $0.0.stack == stack }.map { name, service in
+      status(of: name, service, hasCommonStorage: sharing.contains(name))
+    }
   }
 
-  func status(of name: ServiceName, _ service: ServiceState) -> ServiceStatus {
+  private func status(of name: ServiceName, _ service: ServiceState, hasCommonStorage: Bool) -> ServiceStatus
+  {
     let tasks = state.tasks(of: name)
     var status = ServiceStatus(
       name: name.description, image: service.specification.template.image, revision: service.revision,
       desired: state.desiredTasks(of: service), serving: tasks.count { isReady($0, service) },
       converged: isConverged(name, service), rollout: service.rollout.map(RolloutStatus.init),
-      tasks: tasks.map { self.status(of: $0, service) }, pin: pin(of: name, service))
+      tasks: tasks.map { self.status(of: $0, service) },
+      pin: pin(of: name, service, hasCommonStorage: hasCommonStorage))
     if let reason = status.rollout?.reason.map({ FailureText($0) })
       ?? state.workloads.updateWait(of: name)?.reason
     {

@@ -12,20 +12,33 @@ extension ViewReader {
       !name.contains("{") || !used.keys.contains { name.hasPrefix("\($0) of ") }
     }
     let uses = VolumeUses(in: state)
-    let all = Set(recorded + state.sharedVolumes.keys).union(used.keys).map { entry(for: $0, used[$0], uses) }
+    let index = VolumeIndex(state.storage)
+    let unready = Set(state.services.keys.filter(lacksReadyTask))
+    let all = Set(recorded + state.sharedVolumes.keys).union(used.keys).map { source in
+      var volume = entry(for: source, status: used[source], uses: uses, index: index)
+      volume.unreadyService = users(of: source, in: index).first(where: unready.contains)?.description
+      return volume
+    }
     return VolumeList(
       appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
       unconfirmedMilliseconds: view.unconfirmedFor.milliseconds,
       volumes: all.sorted { ($0.name, $0.source) < ($1.name, $1.source) })
   }
 
-  private func entry(for source: String, _ status: VolumeStatus?, _ uses: VolumeUses) -> VolumeList.Volume {
+  /// The services that mount a volume, without the jobs of their update commands.
+  private func users(of source: String, in index: VolumeIndex) -> [ServiceName] {
+    index.users(of: source).filter { state.services.updatedService(of: $0) == nil }
+  }
+
+  private func entry(for source: String, status: VolumeStatus?, uses: VolumeUses, index: VolumeIndex)
+    -> VolumeList.Volume
+  {
     var volume = VolumeList.Volume(
       name: source.hasPrefix("/") ? source : status?.name ?? source, source: source)
     let homes = state.localVolumes[source]?.homes ?? []
-    let users = state.services.users(of: [source]).filter { state.services.updatedService(of: $0) == nil }
-    let writers = state.services.users(of: [source], writing: true)
-    volume.nodes = Set(homes.map(\.node) + state.storage.dataNodes(ofVolume: source)).sorted()
+    let users = users(of: source, in: index)
+    let writers = index.writers(of: source)
+    volume.nodes = Set(homes.map(\.node) + index.dataNodes(of: source)).sorted()
     volume.writers = users.filter(writers.contains).map(\.description)
     volume.readers = users.filter { !writers.contains($0) }.map(\.description)
     volume.disposable = status?.disposable == true
@@ -34,7 +47,6 @@ extension ViewReader {
     volume.epoch = homes.map(\.epoch).filter { $0 > 0 }.max()
     volume.marked = !homes.isEmpty && homes.allSatisfy { $0.confirmedEpoch > 0 }
     volume.activity = activity(on: source, users: users)
-    volume.unreadyService = users.first(where: lacksReadyTask)?.description
     volume.stack = uses.owner(of: source)
     if state.localVolumes.has(source) { volume.usedOn = state.nodes(thatUsed: source) }
     if case let former = uses.formerServices(mounting: source), !former.isEmpty {
@@ -68,7 +80,7 @@ extension ViewReader {
     guard let service = state.services[name], !service.isJob, state.desiredTasks(of: service) > 0 else {
       return false
     }
-    return status(of: name, service).serving == 0 && !state.tasks(of: name).contains(where: \.isDone)
+    return !state.tasks(of: name).contains { $0.isDone || isReady($0, service) }
   }
 
   private func activity(on source: String, users: [ServiceName]) -> String? {

@@ -2,12 +2,13 @@ import APIDocuments
 import Cluster
 
 extension ViewReader {
-  func pin(of name: ServiceName, _ service: ServiceState) -> PinStatus? {
+  func pin(of name: ServiceName, _ service: ServiceState, hasCommonStorage: Bool) -> PinStatus? {
     guard let node = state.pins.pinnedNode(of: name).flatMap({ state.nodes[$0] }) else { return nil }
     let done = state.tasks(of: name).count { $0.isDone && $0.revision == service.revision }
+    let group = hasCommonStorage ? state.pins.pinGroup(of: name) : [name]
     var pin = PinStatus(
       node: node.name, volumes: state.pins.pinningVolumes(of: name),
-      sharedWith: state.pins.pinGroup(of: name).filter { $0 != name && state.pins.pinnedNode(of: $0) != nil }
+      sharedWith: group.filter { $0 != name && state.pins.pinnedNode(of: $0) != nil }
         .map(\.description),
       waiting: done < state.desiredTasks(of: service) ? obstacle(for: service.specification, on: node) : nil)
     guard state.pins.volumeSplit(of: name) != nil else { return pin }
@@ -87,29 +88,32 @@ extension ViewReader {
 extension ViewReader {
   /// The local volumes, without those that are being shared; sorted by name.
   func volumes(ofStack only: String? = nil) -> [VolumeStatus] {
-    var all = state.volumes.values.map(status(of:))
+    let index = VolumeIndex(state.storage)
+    var all = state.volumes.values.map { status(of: $0, index) }
+    let declaringStacks = Dictionary(grouping: all, by: \.source).mapValues { $0.map(\.stack) }
     var known = Set(all.filter { $0.backup != nil }.map(\.source))
     for (name, service) in state.services {
       for source in service.specification.template.localVolumes
-      where !all.contains(where: { $0.source == source && $0.stack == name.stack })
+      where !declaringStacks[source, default: []].contains(name.stack)
         && !state.isShared(source) && known.insert(source).inserted
       {
         let key = source.hasPrefix(name.stack + "_") ? String(source.dropFirst(name.stack.count + 1)) : source
-        all.append(status(named: "\(name.stack)/\(key)", name.stack, source))
+        all.append(status(named: "\(name.stack)/\(key)", stack: name.stack, source: source, index))
       }
     }
     return all.filter { $0.stack == only ?? $0.stack }.sorted { $0.name < $1.name }
   }
 
-  private func status(named name: String, _ stack: String, _ source: String) -> VolumeStatus {
+  private func status(named name: String, stack: String, source: String, _ index: VolumeIndex) -> VolumeStatus
+  {
     var status = VolumeStatus(name: name, stack: stack, source: source)
-    status.services = state.services.users(of: [source], writing: true).map(\.description)
-    status.nodes = state.storage.dataNodes(ofVolume: source)
+    status.services = index.writers(of: source).map(\.description)
+    status.nodes = index.dataNodes(of: source)
     return status
   }
 
-  private func status(of volume: VolumeState) -> VolumeStatus {
-    var status = status(named: volume.name, volume.stack, volume.specification.source)
+  private func status(of volume: VolumeState, _ index: VolumeIndex) -> VolumeStatus {
+    var status = status(named: volume.name, stack: volume.stack, source: volume.specification.source, index)
     guard let settings = volume.specification.backup else {
       status.disposable = true
       return status
