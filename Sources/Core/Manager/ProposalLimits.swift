@@ -27,11 +27,16 @@ enum ProposalLimits {
 extension ClusterView {
   /// Why this manager would not propose a deploy; nil if it would.
   public func refusal(toPropose stack: Stack, origin: String) -> String? {
+    ProposalLimits.refusal(of: .deploy(stack), at: state.featureLevel)
+      ?? sizeRefusal(of: stack, origin: origin)
+  }
+
+  /// Why a deploy is too large for the log; nil if it is not.
+  public func sizeRefusal(of stack: Stack, origin: String) -> String? {
     let intent = Intent.deploy(stack)
     let proposal = Proposal(
       request: RequestID(high: .max, low: .max), origin: origin, wallClockMilliseconds: wallClockMilliseconds,
       intent: intent)
-    return ProposalLimits.refusal(of: intent, at: state.featureLevel)
-      ?? ProposalLimits.refusal(of: intent, bytes: proposal.encoded().count, limit: maximumCommandBytes)
+    return ProposalLimits.refusal(of: intent, bytes: proposal.encoded().count, limit: maximumCommandBytes)
   }
 }

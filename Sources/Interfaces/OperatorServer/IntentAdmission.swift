@@ -14,6 +14,13 @@ enum IntentAdmission {
       return
     }
     try caller.authorize(intent, in: view.state)
+    // The review applies the intent, and the check of passphrases may contact repositories.
+    if case .deploy(let stack) = intent.completed(in: view.state),
+      let reason = view.sizeRefusal(of: stack.withoutPlaceholders, origin: caller.origin)
+    {
+      self = .refused(reason: reason)
+      return
+    }
     let review = RouteReview(of: intent, origin: caller.origin, in: view)
     self = review.refusal.map { .refused(reason: $0) } ?? .admitted(review)
   }

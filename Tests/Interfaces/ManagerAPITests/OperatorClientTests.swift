@@ -68,6 +68,29 @@ struct OperatorClientTests {
     }
   }
 
+  @Test("a deploy that is too large for the log is refused before it reaches the manager's loop")
+  func oversizedDeploy() async throws {
+    let cluster = try TestCluster()
+    let manager = FakeManager()
+    manager.registerNodes()
+    manager.see { $0.maximumCommandBytes = 1_000 }
+    let template = TaskTemplate(image: "web:1")
+    let services = (1...100).map { Service(name: "web\($0)", template: template, mode: .replicated(0)) }
+    try await Self.withThree([manager], cluster: cluster) { ports async throws in
+      try await Self.using(try cluster.client(ports)) { client async throws in
+        let error = await #expect(throws: ClientError.self) {
+          try await client.submit(.deploy(Stack(name: "shop", services: services)))
+        }
+        guard case .refused(let reason)? = error else {
+          Issue.record("the deploy was not refused")
+          return
+        }
+        #expect(reason.contains("a deploy may have at most 1000"))
+      }
+    }
+    #expect(manager.origins.isEmpty)
+  }
+
   @Test("the manager that answered last is asked first, also when an earlier one is able again")
   func staysWithTheLast() async throws {
     let cluster = try TestCluster()

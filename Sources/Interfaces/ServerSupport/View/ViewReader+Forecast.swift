@@ -164,7 +164,7 @@ extension ViewReader {
 
 extension Stack {
   /// As a deploy submits it, after it has uploaded the large contents.
-  fileprivate var withoutPlaceholders: Stack {
+  package var withoutPlaceholders: Stack {
     var stack = self
     for (place, secret) in (secrets ?? []).enumerated() where secret.placeholderBytes != nil {
       stack.secrets?[place].content = nil
