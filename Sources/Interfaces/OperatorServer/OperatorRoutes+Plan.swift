@@ -20,6 +20,16 @@ extension OperatorRoutes {
     case .refused(let reason): return .json(PlacementForecast(refusal: reason))
     case .admitted(let result): review = result
     }
+    guard case .deploy(let proposed) = Intent.deploy(stack).completed(in: reader.state) else {
+      preconditionFailure("a deploy stays a deploy")
+    }
+    let located = try located(in: request, reader.state)
+    let view = reader.view
+    let origin = caller.origin
+    // An unreachable repository takes nearly all of the client's patience, so the forecast does not wait for it.
+    async let planned = PlanQueue.run {
+      ViewReader(view).forecast(for: proposed, located: located, origin: origin)
+    }
     if request.flag("repositories") {
       do {
         try await checkPassphrases(of: .deploy(stack), by: caller)
@@ -27,11 +37,7 @@ extension OperatorRoutes {
         return .json(PlacementForecast(refusal: reason))
       }
     }
-    guard case .deploy(let proposed) = Intent.deploy(stack).completed(in: reader.state) else {
-      preconditionFailure("a deploy stays a deploy")
-    }
-    var forecast = reader.forecast(
-      for: proposed, located: try located(in: request, reader.state), origin: caller.origin)
+    var forecast = await planned
     forecast.opening = review.unrequestedOpening
     let opening = forecast.opening.map {
       [DeployWarning(.refusalAhead, "\($0); a deploy needs --prune for that")]
