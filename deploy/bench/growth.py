@@ -22,7 +22,6 @@ MOST_PROCESSOR_RATIO = 15
 MOST_LOG_TIME_RATIO = 2
 # The larger log has 18 MB more.
 MOST_LOG_MEMORY_GROWTH_MIB = 8
-# Subtracting the managers' idle time is no more exact than this.
 RESOLUTION_MS = 1
 
 
@@ -41,7 +40,8 @@ class Result:
             return None
         is_own_client = Path(self.case.command.arguments[0]).name == "tercet"
         usual, large = (cost.managers_ms + (cost.client_ms if is_own_client else 0) for cost in self.costs.values())
-        return large / max(usual, RESOLUTION_MS)
+        # The managers' work at rest comes in bursts, so a time below the subtracted one may be chance.
+        return large / max(usual, self.costs[min(self.costs)].idle_ms, RESOLUTION_MS)
 
 
 def is_reference(case: Case) -> bool:

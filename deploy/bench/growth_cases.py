@@ -296,7 +296,8 @@ def logs(size: int) -> Iterator[Case]:
             # For a few lines, the times are those of starting the programs.
             reference = f"docker logs, {part}" if lines > 100 else None
             for place, zone in ("local", "a"), ("remote", "b"):
-                readers = {"tercet logs": replace(tercet("logs", f"{STACK}/s0", "--manager", zone, *options), zone=zone)}
+                own = tercet("logs", f"{STACK}/s0", "--manager", zone, *options)
+                readers = {"tercet logs": replace(own, zone=zone)}
                 if "--until" not in options:
                     readers["docker service logs"] = swarm_docker("service", "logs", f"{STACK}_s0", *options, zone=zone)
                 for reader, command in readers.items():

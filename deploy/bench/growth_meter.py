@@ -56,6 +56,8 @@ class Cost:
     wall_ms: float
     client_ms: float
     managers_ms: float
+    # The managers' time at rest, which was subtracted from `managers_ms`.
+    idle_ms: float
     client_mib: float
     manager_mib: float
 
@@ -122,6 +124,7 @@ class Meter:
         idle_share = self.idle_share()
         runs: list[Run] = []
         managers_seconds = 0.0
+        idle_seconds = 0.0
         manager_mib = 0.0
         end = time.monotonic() + LEAST_SECONDS
         while not runs or time.monotonic() < end:
@@ -132,7 +135,8 @@ class Meter:
             runs.append(run(case.command))
             if case.undo:
                 time.sleep(SETTLING_SECONDS)
-            managers_seconds += self.managers_seconds() - before - idle_share * (time.monotonic() - began)
+            managers_seconds += self.managers_seconds() - before
+            idle_seconds += idle_share * (time.monotonic() - began)
             manager_mib = max(manager_mib, *map(peak_mib, self.managers))
             if case.log_lines not in (None, runs[-1].lines):
                 raise Failure(f"it printed {runs[-1].lines} lines, and not {case.log_lines}")
@@ -143,7 +147,8 @@ class Meter:
             runs=len(runs),
             wall_ms=1000 * sum(each.seconds for each in runs) / len(runs),
             client_ms=1000 * sum(each.processor_seconds for each in runs) / len(runs),
-            managers_ms=1000 * max(managers_seconds, 0) / len(runs),
+            managers_ms=1000 * max(managers_seconds - idle_seconds, 0) / len(runs),
+            idle_ms=1000 * idle_seconds / len(runs),
             client_mib=max(each.peak_mib for each in runs),
             manager_mib=manager_mib,
         )
