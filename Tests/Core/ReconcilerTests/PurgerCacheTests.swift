@@ -88,12 +88,14 @@ struct PurgerCacheTests {
     #expect(site.problems == [])
   }
 
-  @Test("a queue that is half full keeps the purges that a refusing site is owed")
-  func owedPurges() throws {
+  @Test(
+    "a queue that is half full keeps the purges that a site is owed, also while no refusal is reported",
+    arguments: [[], ["it redirects PURGE"]])
+  func owedPurges(findings: [String]) throws {
     var site = try Site()
     site.finish()
     let before = site.committed
-    site.see(settled: before, findings: ["it redirects PURGE"])
+    site.see(settled: before, findings: findings)
     let long = String(repeating: "x", count: 8_000)
     for batch in 0..<22 {
       let purges = (0..<100).map { Purge.address(host: "h", path: "/\(batch)/\($0)/\(long)") }
@@ -105,6 +107,9 @@ struct PurgerCacheTests {
     #expect(site.subject.manager.state.purges.isHalfFull)
     #expect(site.committed == before)
     site.see(settled: before)
+    site.subject.pass(.seconds(5))
+    #expect(site.committed == before)
+    site.see(settled: last)
     site.subject.pass(.seconds(5))
     #expect(site.committed == last)
   }

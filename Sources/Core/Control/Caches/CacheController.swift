@@ -7,8 +7,10 @@ extension Controllers {
   ///
   /// A position is committed only when no second pass is pending before it: a killed manager forgets its
   /// pending passes, and must replay them. Only the queue waits for this commit, so once it is half full the
-  /// slowest cache's position is committed without waiting. That does not apply while a site of that cache may refuse
-  /// purges: they were never carried out, so a restarted manager must replay them, or flush after an overflow.
+  /// slowest cache's position is committed without waiting. That does not apply to a cache that takes HTTP `PURGE`. Its
+  /// unsettled purges include those that a refusing site is owed, which a restarted manager must replay, or flush after an
+  /// overflow. The node's problems do not tell whether there are any: the position moves before a refusal is observed, and
+  /// a refusal ends before its purges are sent.
   mutating func decideCaches(_ input: ControllerInput, _ pass: inout ControllerPass) {
     var moved: [CachePosition] = []
     // Only the slowest cache keeps purges in the queue.
@@ -28,9 +30,7 @@ extension Controllers {
       let reached = max(cache.position, min(report.position, input.state.purges.last))
       let settled: Index
       let isLast = cache.position == last
-      let mayBeOwedPurges =
-        node.problems.contains { $0.code == .purgeIneffective && $0.subject == name }
-        && input.state.httpPurger(of: cache) != nil
+      let mayBeOwedPurges = input.state.httpPurger(of: cache) != nil
       if input.state.purges.isHalfFull && isLast && !mayBeOwedPurges {
         settled = reached
       } else if let told = report.settled {
