@@ -86,7 +86,8 @@ struct AlertRulesTests {
         "the kernel has killed 2 processes of shop/web on nodes a, b in the last hour: out of memory"
       ])
     nodes[2].disruptions = [once(.memoryKill, .machine), once(.restart, .init(server: "haproxy"))]
-    #expect(findings.map(\.key) == ["tasks:shop/web", "out_of_memory:c:", "server_restarted:c:haproxy"])
+    #expect(
+      findings.map(\.key) == ["out_of_memory::shop/web", "out_of_memory:c:", "server_restarted:c:haproxy"])
     #expect(findings.allSatisfy { $0.severity == .advice })
   }
 
@@ -273,7 +274,7 @@ struct AlertRulesTests {
     #expect(!findings.contains { $0.kind == "site_down" })
   }
 
-  @Test("three failures of one slot are a crash loop, and OOM kills are one incident with it")
+  @Test("three failures of one slot are a crash loop, and an OOM kill is a finding beside it")
   mutating func crashes() {
     for slot in [1, 2, 2] { fail(slot: slot, age: 100_000) }
     fail(slot: 1)
@@ -281,7 +282,24 @@ struct AlertRulesTests {
     fail(slot: 1)
     #expect(findings.map(\.kind) == ["crash_loop"])
     fail(outOfMemory: true)
-    #expect(findings.map(\.summary) == ["task 1 of shop/web on node b was killed: out of memory"])
+    #expect(findings.map(\.kind) == ["crash_loop", "out_of_memory"])
+    #expect(findings.last?.summary == "task 1 of shop/web on node b was killed: out of memory")
+  }
+
+  @Test("a crash loop opens an alert while that of earlier memory kills is open, and kills alone are no loop")
+  mutating func crashesAfterKills() {
+    var ledger = AlertLedger()
+    nodes[1].disruptions = [
+      .init(.memoryKill, holder: .init(service: "shop/web"), count: 3, ageMilliseconds: 0)
+    ]
+    for _ in 0..<3 { fail(outOfMemory: true) }
+    let first = ledger.update(findings, at: 0)
+    #expect(first.map(\.kind) == ["out_of_memory"] && findings.count == 1)
+    nodes[1].failures = []
+    for _ in 0..<3 { fail() }
+    let second = ledger.update(findings, at: 600_000)
+    #expect(second.map(\.kind) == ["crash_loop"])
+    #expect(findings.map(\.kind) == ["crash_loop", "out_of_memory"])
   }
 
   @Test("an automatic rollback is an alert, and an operator's is none")

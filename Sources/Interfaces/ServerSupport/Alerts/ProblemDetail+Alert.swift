@@ -17,9 +17,7 @@ extension ProblemDetail {
     case .diskFilling: ("disk_filling", "disk:\(node):\(subject)")
     case .ingressAddressInUse: named("address_in_use")
     case .rolloutPaused, .rolloutRolledBack: ("rollback", "rollout:\(subject)")
-    // A server or a machine, and not a service.
-    case .outOfMemory where !node.isEmpty: named(code.rawValue)
-    case .crashLoop, .outOfMemory: (code.rawValue, "tasks:\(subject)")
+    case .crashLoop: (code.rawValue, "tasks:\(subject)")
     case .siteDown: ("site_down", "site:\(subject)")
     case .jobFailed, .jobOverrunning, .jobKeepsFailing: ("job_failed", "job:\(subject)")
     case .databaseNotWritable, .databaseWritesBlocked: ("database_down", "writes:\(subject)")

@@ -33,10 +33,10 @@ package struct Measurements {
     let kernel = KernelDiagnosis(nodes: nodes, alerted: alerted).problems
     // Repeated kills say more than the failures that they cause.
     let killed = Set(kernel.filter { $0.code == .outOfMemory }.compactMap(\.subject))
-    let failing = services.compactMap(failures(of:)).filter { !killed.contains($0.subject ?? "") }
+    let kills = services.filter { !killed.contains($0.name) }.compactMap(memoryKill(of:))
     return [
       logStores, serving.compactMap(errors(of:)), serving.compactMap(hosts(of:)),
-      failing, kernel, sites, nodes.flatMap(resources(of:)), authority,
+      services.compactMap(crashLoop(of:)), kills, kernel, sites, nodes.flatMap(resources(of:)), authority,
     ].flatMap(\.self)
   }
 
@@ -62,19 +62,29 @@ package struct Measurements {
     nodes.failingRoute(of: service).map { Problem(.hostDown, "service \(service): \($0)", subject: service) }
   }
 
-  /// OOM kills and the crash loop that they may cause are one problem.
-  private func failures(of service: ClusterStatus.Service) -> Problem? {
-    func problem(_ code: ProblemCode, _ text: String) -> Problem {
-      Problem(code, FailureText(text), subject: service.name)
-    }
-    let own = nodes.flatMap { node in
+  /// The failures of a service's tasks on all nodes, newest first.
+  private func failures(of service: ClusterStatus.Service) -> [(
+    node: String, failure: NodeMonitoring.TaskFailure
+  )] {
+    nodes.flatMap { node in
       node.failures.filter { $0.service == service.name }.map { (node: node.node, failure: $0) }
     }.sorted { $0.failure.ageMilliseconds < $1.failure.ageMilliseconds }
+  }
+
+  private func memoryKill(of service: ClusterStatus.Service) -> Problem? {
+    guard let (node, failure) = failures(of: service).first(where: \.failure.isOutOfMemory),
+      failure.ageMilliseconds < Self.calmMilliseconds
+    else { return nil }
+    return Problem(
+      .outOfMemory, "task \(failure.slot) of \(service.name) on node \(node) was killed: out of memory",
+      subject: service.name)
+  }
+
+  /// Memory kills are a problem of their own, so they neither count here nor hide other failures.
+  private func crashLoop(of service: ClusterStatus.Service) -> Problem? {
+    func problem(_ text: String) -> Problem { Problem(.crashLoop, FailureText(text), subject: service.name) }
+    let own = failures(of: service).filter { !$0.failure.isOutOfMemory }
     let recent = own.filter { $0.failure.ageMilliseconds < Self.calmMilliseconds }
-    if let (node, failure) = recent.first(where: \.failure.isOutOfMemory) {
-      return problem(
-        .outOfMemory, "task \(failure.slot) of \(service.name) on node \(node) was killed: out of memory")
-    }
     // A failing update is a problem of its own.
     if ![.updating, .paused].contains(service.rollout?.phase), let (node, last) = recent.first,
       last.revision == service.rollout?.to ?? last.revision,
@@ -84,13 +94,12 @@ package struct Measurements {
       count >= 3
     {
       return problem(
-        .crashLoop,
         "task \(last.slot) of \(service.name) failed \(count) times in 5 minutes, last on node \(node): \(last.message)"
       )
     }
     guard alerted.contains("tasks:\(service.name)"), !recent.isEmpty || service.serving < service.desired
     else { return nil }
-    return problem(.crashLoop, "tasks of \(service.name) are failing")
+    return problem("tasks of \(service.name) are failing")
   }
 
   /// The uptime checks that labels ask for.
