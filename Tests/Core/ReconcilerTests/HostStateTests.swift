@@ -91,6 +91,23 @@ struct HostStateTests {
     #expect(problems == [.dockerUnavailable])
   }
 
+  @Test("rules that were missing while Docker started are a problem only if a later inspection misses them")
+  mutating func boot() {
+    let missing = [HostFault(.dockerRules, "rules")]
+    _ = reconciler.observe(.unavailable(.containers, reason: "it starts"), at: now)
+    pass(seeing: missing)
+    pass(after: .seconds(10), seeing: missing)
+    _ = reconciler.observe(.containers([]), at: now)
+    pass(after: .seconds(1))
+    #expect(problems == [])
+    // This inspection may have read the rules before Docker wrote them.
+    pass(after: .seconds(1), seeing: missing)
+    pass(after: .seconds(9))
+    #expect(problems == [])
+    pass(after: .seconds(1), seeing: missing)
+    #expect(problems == [.dockerNetworkMissing])
+  }
+
   @Test("a rejected link is a problem only while its node is not heard")
   mutating func links() {
     let faults = [Problem(.nodeRejected, "", subject: "b"), Problem(.packetsDropped, "", subject: "b")]

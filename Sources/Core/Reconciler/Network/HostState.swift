@@ -15,8 +15,19 @@ struct HostState: Sendable {
     var last: Instant
   }
 
-  /// The faults of the last inspection, with when each was first seen.
-  private var faults: [(fault: HostFault, since: Instant)] = []
+  private struct Sighting: Sendable {
+    var fault: HostFault
+    /// When the fault was first seen.
+    var since: Instant
+    /// The inspections that have ended with the fault since it last had an excuse, such as an engine that was starting.
+    var inspections = 0
+
+    /// The first inspection may have begun while the excuse held, so only a second one proves a fault of Docker's.
+    var isProven: Bool { inspections >= 2 || fault.kind != .dockerRules && fault.kind != .dockerBridge }
+  }
+
+  /// The faults of the last inspection.
+  private var faults: [Sighting] = []
   /// Those that no repair has followed yet.
   private var unrepaired: [HostFault] = []
   /// By message.
@@ -28,7 +39,11 @@ struct HostState: Sendable {
   /// Returns whether a pass is due.
   mutating func observe(_ seen: [HostFault], at now: Instant) -> Bool {
     defer {
-      faults = seen.map { fault in (fault, faults.first { $0.fault == fault }?.since ?? now) }
+      faults = seen.map { fault in
+        var sighting = faults.first { $0.fault == fault } ?? Sighting(fault: fault, since: now)
+        sighting.inspections += 1
+        return sighting
+      }
       unrepaired = seen.filter { $0.kind == .network || $0.kind == .ingress }
     }
     return !seen.isEmpty || !faults.isEmpty
@@ -51,7 +66,14 @@ struct HostState: Sendable {
       repairs[key] = Repairs(count: (repairs[key]?.count ?? 0) + 1, last: now)
       events.append(ClusterEvent(.hostRestored, .network, reason: "\(fault.message); restoring it"))
     }
-    problems = faults.filter { now - $0.since >= Self.grace }.compactMap { problem(of: $0.fault, facts) }
+    problems = []
+    for (place, sighting) in faults.enumerated() {
+      guard let found = problem(of: sighting.fault, facts) else {
+        faults[place].inspections = 0
+        continue
+      }
+      if sighting.isProven, now - sighting.since >= Self.grace { problems.append(found) }
+    }
     for (message, done) in repairs where done.count >= Self.repairsUntilReported {
       problems.append(
         Problem(.hostKeepsChanging, "another program keeps undoing Tercet's repairs: \(message)"))
