@@ -49,6 +49,8 @@ extension FeatureLevel {
   static let searchesVolumes = FeatureLevel(rawValue: 13)
   /// An operator can delete an unused volume's record.
   static let forgetsVolumes = FeatureLevel(rawValue: 13)
+  /// The records of removed stacks are bounded: `StackRecord.maximumRemoved`.
+  static let forgetsRemovedStacks = FeatureLevel(rawValue: 13)
   /// A service can have `RestartPolicy.isUnstated`.
   public static let knowsUnstatedRestarts = FeatureLevel(rawValue: 13)
   /// A service can have a `ReplicaOrigin`, so a stack file without `replicas` keeps a manual scale.

@@ -21,6 +21,7 @@ extension State {
     let hadSharedVolumes = databases.values.contains { $0.specification.fileStores != nil }
     // Access records what the intent itself has declared.
     if !outcome.isRefused, featureLevel >= .recordsStackVolumes { recordStacks(after: intent) }
+    if outcome == .accepted, featureLevel >= .forgetsRemovedStacks { forgetRemovedStacks(after: intent) }
     if !outcome.isRefused, featureLevel >= .remembersWithheldSecrets { recordWithheldSecrets(after: intent) }
     if !outcome.isRefused, featureLevel >= .remembersRecoveredKeys { recordRecoveredKeys(after: intent) }
     if !outcome.isRefused, featureLevel >= .authorizesFailures { recordReservedImages(after: proposal) }

@@ -1,3 +1,4 @@
+import Raft
 import WireFormat
 
 /// The volumes that a stack has mounted. Like the volumes on the nodes, the record outlives the stack.
@@ -22,9 +23,13 @@ struct StackRecord: Hashable, Sendable {
   static let maximumVolumes = 1_000
   /// A volume's name is that of a directory. Longer ones are refused in a deploy, and never recorded.
   static let maximumNameBytes = 255
+  /// The state remembers so many removed stacks. An older record stays only while it withholds a volume or a secret.
+  static let maximumRemoved = 1_000
 
   /// Oldest first.
   private(set) var volumes: [Volume] = []
+  /// The entry since which the stack is known to be removed; nil while it is deployed.
+  var removedSince: Index?
 
   mutating func add(_ used: [Volume]) {
     var known = Set(volumes)
@@ -36,6 +41,18 @@ struct StackRecord: Hashable, Sendable {
       surplus -= 1
       return true
     }
+  }
+
+  /// Whether the record withholds a volume from the deployers of these stacks, or names one that may lead to the host.
+  func restricts(_ stacks: Set<String>) -> Bool {
+    volumes.contains { $0.hasDriver || !stacks.isDisjoint(with: $0.name.possibleStacks) }
+  }
+}
+
+extension String {
+  /// The stacks whose prefix this name has: `shop` and `shop_old` for `shop_old_data`.
+  fileprivate var possibleStacks: [String] {
+    utf8.indices.filter { utf8[$0] == UInt8(ascii: "_") }.map { String(decoding: utf8[..<$0], as: UTF8.self) }
   }
 }
 
@@ -68,6 +85,28 @@ extension State {
       if let stack = edit.deployedStack { add(services.mountedVolumes(of: stack), toRecordOf: stack) }
     default: break
     }
+  }
+
+  /// Bounds the records of removed stacks, after an accepted intent.
+  mutating func forgetRemovedStacks(after intent: Intent) {
+    switch intent {
+    case .deploy, .edit, .remove: break
+    default: return
+    }
+    let deployed = Set(stacks)
+    var removed: [(since: Index, stack: String)] = []
+    for (stack, record) in stackRecords {
+      let since: Index? = deployed.contains(stack) ? nil : record.removedSince ?? appliedIndex
+      if since != record.removedSince { stackRecords.update(stack) { $0.removedSince = since } }
+      if let since { removed.append((since, stack)) }
+    }
+    guard removed.count > StackRecord.maximumRemoved else { return }
+    removed.sort { ($0.since, $0.stack) < ($1.since, $1.stack) }
+    let granted = Set(access.operators.values.filter { !$0.isRevoked }.flatMap(\.grant.stacks))
+    let withSecrets = Set(secrets.values.filter { $0.current != nil }.flatMap(\.id.name.possibleStacks))
+    let old = removed.dropLast(StackRecord.maximumRemoved).map(\.stack)
+    let forgotten = Set(old.filter { !withSecrets.contains($0) && !record(ofStack: $0).restricts(granted) })
+    if !forgotten.isEmpty { stackRecords.removeAll { stack, _ in forgotten.contains(stack) } }
   }
 
   /// Records the volumes of every known stack, also those that only the pin of a removed service names.
@@ -130,6 +169,7 @@ extension StackRecord: WireRecord {
 
   mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &volumes)
+    coder.field(2, &removedSince)
   }
 }
 

@@ -67,7 +67,12 @@ extension State {
     if changed.tasks { checkTaskTransition(from: old, check) }
     if changed.jobs { jobs.forEachKept(from: old.jobs) { $0.checkTransition(from: $1, check) } }
     if changed.volumes {
-      check(old.stackRecords.keys.allSatisfy(stackRecords.has), "a stack's record is never removed")
+      let forgotten = old.stackRecords.keys.filter { !stackRecords.has($0) }
+      let removed = stackRecords.values.count { $0.removedSince != nil }
+      check(
+        forgotten.isEmpty
+          || removed >= StackRecord.maximumRemoved && !forgotten.contains(where: stacks.contains),
+        "only a removed stack's record is forgotten, and only beyond the limit")
     }
     if changed.volumes { checkSharedVolumeTransition(from: old, check) }
     if changed.databases { backups.checkTransition(from: old.backups, check) }

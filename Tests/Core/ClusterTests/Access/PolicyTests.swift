@@ -140,6 +140,28 @@ struct PolicyTests {
     ])
   func foreign(intent: Intent) { #expect(shared.refusal(of: intent, by: "root") != "") }
 
+  @Test(
+    "the oldest removed stacks are forgotten, unless a record withholds a volume or a secret",
+    arguments: [FeatureLevel.minimum, .current])
+  func forgottenStacks(level: FeatureLevel) {
+    var replica = Replica(withRolesAt: level)
+    replica.accept(
+      volume("old_data", of: "old"), volume("live_data", of: "live"), volume("shop_old_data", of: "shop_old"),
+      volume("host_data", of: "host", options: bind), deploy("shop_keys"),
+      .secret(.create(secret("shop_keys_token", "1"), replaces: false)))
+    for stack in ["old", "shop_old", "host", "shop_keys"] { replica.accept(.remove(stack: stack)) }
+    // These records are like those that a level without `removedSince` has left.
+    var state = replica.state
+    for number in 0..<StackRecord.maximumRemoved { state.stackRecords["preview_\(number)"] = StackRecord() }
+    let before = Set(state.stackRecords.keys)
+    let proposal = Proposal(request: nil, origin: "", wallClockMilliseconds: 1_000, intent: deploy("blog"))
+    let (_, violated) = state.applyAndCheck(proposal, at: state.appliedIndex + 1)
+    #expect(violated == [])
+    let forgotten: Set<String> = level == .current ? ["old"] : []
+    #expect(before.subtracting(state.stackRecords.keys) == forgotten)
+    #expect(before.isSuperset(of: ["live", "shop_old", "host", "shop_keys"]))
+  }
+
   @Test("a right and a wrong guess of another stack's secret get the same answer")
   func guess() {
     let answers = ["1", "2"].map { text in

@@ -244,7 +244,9 @@ extension Breach {
   ]
 
   private static let ofDataSteps: [Breach] = [
-    Breach("a stack's record is never removed") { $0.stackRecords["shop"] = nil },
+    Breach("only a removed stack's record is forgotten, and only beyond the limit") {
+      $0.stackRecords["shop"] = nil
+    },
     Breach("a removed database's last epoch stays recorded") { $0.databases["db"] = nil },
     Breach("a database's epoch never falls") { $0.databases["db"]?.epoch = 3 },
     Breach("a database's mode changes only with its epoch") {
