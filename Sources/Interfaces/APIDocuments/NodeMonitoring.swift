@@ -25,7 +25,7 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   public var outageMilliseconds: Int64?
   /// Of the services whose tasks on this node have answered within the last 20 s. Missing from older nodes.
   public var responses: [Responses]?
-  /// The managers that have told this one that they cannot start.
+  /// The managers that have told this one that they cannot start, or have halted.
   public var refusedStores: [RefusedStore]?
   /// The kills, refused forks and restarts of the last hour. Missing from older nodes.
   public var disruptions: [Disruption]?
@@ -100,12 +100,14 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     }
   }
 
-  /// A log store that its manager cannot open. It is also the body of `POST /v1/monitoring/refused-store`.
+  /// A log store that its manager cannot open, write or apply. It is also the body of `POST /v1/monitoring/refused-store`.
   public struct RefusedStore: Hashable, Codable, Sendable {
     /// The manager's ID, which the receiver takes from the sender's certificate.
     public var manager: UInt64 = 0
     public var reason: String
     public var isDamaged = false
+    /// True if the manager had started, and has halted itself. Missing otherwise.
+    public var hasHalted: Bool?
 
     package init(reason: String) { self.reason = reason }
   }

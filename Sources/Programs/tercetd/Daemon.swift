@@ -109,7 +109,7 @@ struct Daemon: AsyncParsableCommand {
       try await serve(configuration, registry, telemetry, store, systemd, until: signals, logger: logger)
     } catch {
       logger.critical("stopped", metadata: ["reason": "\(logStore.explain(error))"])
-      if let error = error as? LogStoreError { await logStore.announce(error, store) }
+      await logStore.announce(error, store)
       // Delay the exit until this node counts as lost. Restarted at once, as on a full disk, it would report
       // often enough to be assigned work that it cannot do.
       if let halt = error as? RuntimeService.Halt { await pause(for: halt.lostAfter + .seconds(1)) }

@@ -75,20 +75,31 @@ struct LogStoreCheck {
       "this manager begins an empty log, but \(directory) holds databases. If its log was lost, \(Self.recovery)"
   }
 
-  /// Sends the reason to the other managers, whose status would otherwise show only a lost node. systemd starts the
-  /// daemon again, which repeats a notice that did not arrive.
-  func announce(_ error: LogStoreError, _ store: CredentialStore) async {
-    var notice = NodeMonitoring.RefusedStore(reason: "\(error)")
-    switch error {
-    // Another process is this manager.
-    case .inUse: return
-    case .damaged, .notALog: notice.isDamaged = true
-    default: break
-    }
+  /// Sends the reason for the manager's end to the other managers, whose status would otherwise show only a lost node.
+  /// systemd starts the daemon again, which repeats a notice that did not arrive.
+  func announce(_ error: any Error, _ store: CredentialStore) async {
+    guard !configuration.isWorker, let notice = Self.notice(of: error) else { return }
     var others = configuration.monitoredNode(store).client
     others.managers.removeAll { $0.name == configuration.name }
     others.connectTimeouts = [.seconds(2)]
     try? await OperatorClient(others).announce(notice)
+  }
+
+  /// Nil for an error that does not concern the log.
+  private static func notice(of error: any Error) -> NodeMonitoring.RefusedStore? {
+    var notice = NodeMonitoring.RefusedStore(reason: "\(error)")
+    if error is RuntimeService.Halt {
+      notice.hasHalted = true
+      return notice
+    }
+    guard let refusal = error as? LogStoreError else { return nil }
+    switch refusal {
+    // Another process is this manager.
+    case .inUse: return nil
+    case .damaged, .notALog: notice.isDamaged = true
+    default: break
+    }
+    return notice
   }
 }
 

@@ -255,4 +255,19 @@ struct IncidentTests {
     #expect(causes?.map(\.code) == [code])
     await expect([code.rawValue], within: 900)
   }
+
+  @Test("a manager's halt is the cause of its node's loss")
+  mutating func halt() async throws {
+    let managers = await manager.view().managers
+    let place = try #require(managers.firstIndex { $0.name == "b" })
+    var notice = NodeMonitoring.RefusedStore(reason: "the disk is full")
+    notice.manager = managers[place].id.rawValue
+    notice.hasHalted = true
+    nodes[0].refusedStores = [notice]
+    lose("b")
+    manager.see { $0.managers[place].isReachable = false }
+    let causes = await status.problemDetails?.filter { $0.cause == nil }
+    #expect(causes?.map(\.message) == ["manager b has halted: the disk is full"])
+    await expect(["log_store_refused"], within: 900)
+  }
 }

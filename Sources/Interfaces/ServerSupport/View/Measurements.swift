@@ -43,12 +43,11 @@ package struct Measurements {
   var logStores: [Problem] {
     let notices = nodes.flatMap { $0.refusedStores ?? [] }
     return status.managers.filter { !$0.reachable }.compactMap { manager in
-      notices.first { $0.manager == manager.id }.map {
-        Problem(
-          $0.isDamaged ? .logStoreDamaged : .logStoreRefused,
-          "manager \(manager.name) cannot start: \($0.reason)",
-          subject: manager.name, node: manager.name)
-      }
+      guard let notice = notices.first(where: { $0.manager == manager.id }) else { return nil }
+      let condition = notice.hasHalted == nil ? "cannot start" : "has halted"
+      return Problem(
+        notice.isDamaged ? .logStoreDamaged : .logStoreRefused,
+        "manager \(manager.name) \(condition): \(notice.reason)", subject: manager.name, node: manager.name)
     }
   }
 
