@@ -31,6 +31,8 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   public var disruptions: [Disruption]?
   /// The limits of which at least 80% is used. Missing from older nodes.
   public var limits: [Limit]?
+  /// The node's clock when it answered. Missing from older nodes.
+  public var wallClockMilliseconds: Int64?
 
   package init(node: String, zone: String) {
     self.node = node

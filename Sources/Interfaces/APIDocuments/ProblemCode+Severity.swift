@@ -47,6 +47,7 @@ extension ProblemCode {
     case .fallbackUsed: (.warning, nil)
     case .packetLoss, .nodeStarved, .diskSlow: (.advice, 3_600)
     case .limitReached, .serverRestarted: (.advice, 0)
+    case .clockWrong: (.advice, 60)
     case .receiverFailing: (.warning, 60)
     case .receiverMissing: (.advice, 3_600)
     case .diskFilling, .nodeCertificateExpiring, .operatorKeyExpiring, .authorityExpiring: (.advice, 0)

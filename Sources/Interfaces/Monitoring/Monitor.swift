@@ -151,6 +151,7 @@ package final class Monitor: MonitoringGateway {
     own.probes += await routes?.results ?? []
     own.responses = await sampler.responses
     own.refusedStores = refusedStores.withLock { $0.values.map(\.notice) }
+    own.wallClockMilliseconds = wallClock()
     return own
   }
 

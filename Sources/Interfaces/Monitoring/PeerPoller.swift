@@ -38,10 +38,14 @@ actor PeerPoller {
         older.ageMilliseconds += Int64((.now - at) / .milliseconds(1))
         return older.ageMilliseconds < NodeMonitoring.Disruption.windowMilliseconds ? older : nil
       }
+      aged.wallClockMilliseconds = document.wallClockMilliseconds.map {
+        $0 &+ Int64((.now - at) / .milliseconds(1))
+      }
       if .now - at > Self.freshFor { aged.hasQuorum = false }
       if .now - at > Self.measuredFor {
         aged.probes = []
         aged.responses = nil
+        aged.wallClockMilliseconds = nil
         aged.refusedStores = nil
       }
       // Workers do not count for the labels' uptime checks, the managers or alerts.

@@ -107,6 +107,19 @@ struct AlertRulesTests {
       ])
   }
 
+  @Test("a clock that is over 30 s from the median is a problem of its node, and an older node has none")
+  mutating func clocks() {
+    let now = 1_000 * Self.day
+    nodes[0].wallClockMilliseconds = now
+    nodes[1].wallClockMilliseconds = now + 29_000
+    #expect(all.isEmpty)
+    for (offset, direction) in [(Self.day, "ahead of"), (-Self.day, "behind")] {
+      nodes[2].wallClockMilliseconds = now + offset
+      #expect(all.map(\.key) == ["clock_wrong:c:c"])
+      #expect(all.allSatisfy { $0.summary.hasSuffix("\(direction) that of nodes a, b") })
+    }
+  }
+
   @Test("an overdue backup and a backup's warning have alerts of their own")
   mutating func overdueBackup() {
     var backup = BackupStatus(repository: "/backups")

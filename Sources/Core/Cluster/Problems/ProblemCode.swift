@@ -35,6 +35,7 @@ public enum ProblemCode: OpenEnum {
   case fallbackUsed
   case restartDue
   case diskFilling
+  case clockWrong
   case limitReached
   case serverRestarted
   case nodeCertificateExpiring
@@ -205,6 +206,7 @@ public enum ProblemCode: OpenEnum {
     .receiverFailing: "receiver_failing",
     .receiverMissing: "receiver_missing",
     .diskFilling: "disk_filling",
+    .clockWrong: "clock_wrong",
     .limitReached: "limit_reached",
     .serverRestarted: "server_restarted",
     .nodeCertificateExpiring: "node_certificate_expiring",

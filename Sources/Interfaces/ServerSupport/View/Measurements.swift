@@ -37,6 +37,7 @@ package struct Measurements {
     return [
       logStores, serving.compactMap(errors(of:)), serving.compactMap(hosts(of:)),
       services.compactMap(crashLoop(of:)), kills, kernel, sites, nodes.flatMap(resources(of:)), authority,
+      ClockDiagnosis(nodes: nodes).problems,
     ].flatMap(\.self)
   }
 

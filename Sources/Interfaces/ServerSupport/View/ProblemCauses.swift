@@ -101,7 +101,7 @@ struct ProblemCauses {
     case .managerQuarantined, .managerReverted, .databaseCopyBehind, .databaseHistoriesConflict:
       candidates = []
     case .logStoreDamaged, .logStoreRefused, .diskFilling, .nodeCertificateExpiring: candidates = []
-    case .operatorKeyExpiring, .authorityExpiring: candidates = []
+    case .operatorKeyExpiring, .authorityExpiring, .clockWrong: candidates = []
     case .zoneLost: candidates = [quorum]
     case .noLeader, .statusStale: candidates = [quorum, self.cut(at: status.answeredBy)]
     case .linkCut:

@@ -56,6 +56,8 @@ extension Problem {
     case .receiverMissing: "Give the receiver to all managers, as with `tercet cluster settings webhook=-`."
     case .restartDue: "Run `tercet maintain --pending`, which drains each such node and restarts them."
     case .diskFilling: "Free space or inodes on \(node), or enlarge the disk. Never delete WAL files."
+    case .clockWrong:
+      "Compare the clocks with `tercet doctor`, and run an NTP client on every node, such as systemd-timesyncd or chrony."
     case .limitReached:
       "Look for a leak, or raise the limit: `deploy.resources.limits.pids` or `ulimits` for a service, and the "
         + "systemd unit or the sysctl on a node."
