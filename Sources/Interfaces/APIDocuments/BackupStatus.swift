@@ -202,11 +202,17 @@ public struct BackupList: Hashable, Codable, Sendable {
     public var passedDrill: Bool?
     /// True if a volume's files were rewritten while they were copied; missing otherwise. Only its label restores such a backup.
     public var unproven: Bool?
-    /// About the latest time that a restore from this backup can reach: when the last WAL file of the unbroken run after
-    /// it was stored. Missing if the backup cannot be restored, or the WAL could not be listed.
+    /// The latest time that a restore from this backup can name; `endedMilliseconds` if it can name none yet. Missing if
+    /// the backup cannot be restored, or the WAL could not be listed.
     public var restorableUntilMilliseconds: Int64?
+    /// About the time of the data that a restore without a time gets: when the last WAL file of the unbroken run after
+    /// the backup was stored, or the database was last idle. Also missing from older nodes.
+    public var archivedUntilMilliseconds: Int64?
     /// The WAL file at which that run ends, if the repository has later ones or the backup itself needs it.
     public var missingSegment: String?
+
+    /// The time of the latest archived state. An older node gives that time as the restorable one.
+    package var latestStateMilliseconds: Int64? { archivedUntilMilliseconds ?? restorableUntilMilliseconds }
 
     /// As in `BackupStatus.restoredFrom`.
     package var name: String { "\(stanza)/\(label)" }

@@ -30,7 +30,7 @@ struct ArchiveListingTests {
 
   @Test("a missing segment ends the range of the backups before it, and breaks the backup that needs it")
   func gap() throws {
-    let reaches = ArchiveListing(files: files([1, 2, 3, 5, 7, 8])).reaches(
+    let reaches = ArchiveListing(files: files([1, 2, 3, 5, 7, 8])).ends(
       of: try backups((1, 1), (2, 1), (6, 1), (7, 1)))
     let broken = ArchiveListing.Reach(until: 35, missing: Self.name(4))
     #expect(
@@ -49,7 +49,7 @@ struct ArchiveListingTests {
   func idle(record: String, until: Int64) throws {
     var listing = ArchiveListing(files: files([1, 2]).merging(["tercet.idle": 999]) { first, _ in first })
     listing.idleRecord = IdleRecord(text: record)
-    #expect(listing.reaches(of: try backups((1, 1))) == ["1": .init(until: until)])
+    #expect(listing.ends(of: try backups((1, 1))) == ["1": .init(until: until)])
   }
 
   @Test(
@@ -63,7 +63,7 @@ struct ArchiveListingTests {
     if isStored { stored["tercet.open"] = 999 }
     var listing = ArchiveListing(files: stored)
     listing.idleRecord = IdleRecord(text: record)
-    #expect(listing.reaches(of: try backups((1, 1))) == ["1": .init(until: until)])
+    #expect(listing.ends(of: try backups((1, 1))) == ["1": .init(until: until)])
   }
 
   @Test(
@@ -88,13 +88,31 @@ struct ArchiveListingTests {
     #expect(!record.isReached(byReplayTo: LSN(0x400_0000), on: 1, history: history))
   }
 
+  @Test("a time can be named only once a later segment or the idle record proves it")
+  func targets() throws {
+    let backup = try backups((1, 1))
+    func target(stored times: [Int64], idle: String = "") -> Int64? {
+      let named = times.enumerated().map { ("dir/\(Self.name(UInt64($0 + 1)))-ab12.zst", $1) }
+      var listing = ArchiveListing(files: Dictionary(uniqueKeysWithValues: named))
+      listing.idleRecord = IdleRecord(text: idle)
+      return listing.reaches(of: backup)["1"]?.latestTarget
+    }
+    // The last commit may be as old as the last segment but one.
+    #expect(target(stored: [15, 75]) == nil)
+    #expect(target(stored: [15, 75, 135]) == 65)
+    #expect(target(stored: [15, 75, 135], idle: "1 0/4000000 137000") == 137)
+    #expect(target(stored: [15, 75, 135], idle: "1 0/3000000 100000") == 100)
+    // The segments that have waited for the repository arrive together.
+    #expect(target(stored: [15, 75, 900, 901, 902]) == 65)
+  }
+
   @Test("a segment that was stored late does not extend the range")
   func late() throws {
     var stored = files([1, 4])
     stored["dir/\(Self.name(2))-ab12.zst"] = 900
     stored["dir/\(Self.name(3))-ab12.zst.pgbackrest.tmp"] = 901
     #expect(
-      ArchiveListing(files: stored).reaches(of: try backups((1, 1))) == [
+      ArchiveListing(files: stored).ends(of: try backups((1, 1))) == [
         "1": .init(until: 45, missing: Self.name(3))
       ])
   }
@@ -103,12 +121,19 @@ struct ArchiveListingTests {
   func timelines() throws {
     var stored = files([1, 2, 3, 4]).merging(files([3, 4, 5, 6], timeline: 2)) { first, _ in first }
     let all = try backups((1, 1), (4, 1), (5, 2))
-    #expect(ArchiveListing(files: stored).reaches(of: all)["1"] == .init(until: 35, missing: Self.name(5)))
+    #expect(ArchiveListing(files: stored).ends(of: all)["1"] == .init(until: 35, missing: Self.name(5)))
     stored["00000002.history"] = 30
     var listing = ArchiveListing(files: stored)
     #expect(listing.neededHistories(for: all) == [2])
     listing.histories[2] = "1\t0/3000500\tno recovery target specified\n"
     #expect(
-      listing.reaches(of: all) == ["1": .init(until: 65), "4": .init(until: 41), "5": .init(until: 65)])
+      listing.ends(of: all) == ["1": .init(until: 65), "4": .init(until: 41), "5": .init(until: 65)])
+  }
+}
+
+extension ArchiveListing {
+  /// The reaches without their `latestTarget`.
+  fileprivate func ends(of backups: [BackupCatalog.Backup]) -> [String: Reach] {
+    reaches(of: backups).mapValues { Reach(until: $0.until, missing: $0.missing) }
   }
 }

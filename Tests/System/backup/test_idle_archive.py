@@ -58,14 +58,7 @@ def later_restorable_time():
         lambda: query("SELECT last_archived_wal FROM pg_stat_archiver")[0][0] >= segment,
     )
     moment = now()
-
-    def is_recorded_as_idle():
-        """The list also reaches to the upload of the last segment, shortly before an idle record follows."""
-        until = listing()[-1]["restorableUntilMilliseconds"] / 1000
-        covers = "SELECT to_timestamp(%s) > greatest(%s::timestamptz, last_archived_time) FROM pg_stat_archiver"
-        return query(covers, until, moment)[0][0]
-
-    within(30, "the list has the time as restorable", is_recorded_as_idle, interval=1)
+    within(30, "the list has the time as restorable", lambda: is_restorable(moment), interval=1)
     return moment
 
 

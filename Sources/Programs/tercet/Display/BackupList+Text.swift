@@ -74,14 +74,16 @@ extension BackupList {
       }
       // Backups in one run of WAL end at the same file.
       if let last = ranges.last, last.missing == backup.missingSegment {
-        ranges[ranges.count - 1].until = max(last.until, until)
+        if until > backup.endedMilliseconds { ranges[ranges.count - 1].until = max(last.until, until) }
       } else {
         ranges.append((backup.endedMilliseconds, until, backup.missingSegment))
       }
     }
     var lines = ["", "History \(first.stanza) (\(facts.compactMap(\.self).joined(separator: ", ")))"]
     for (place, range) in ranges.enumerated() {
-      lines.append("  restorable  \(time(range.from)) to \(time(range.until))")
+      let times =
+        range.until > range.from ? "\(time(range.from)) to \(time(range.until))" : "only without --to"
+      lines.append("  restorable  \(times)")
       let next = ranges.dropFirst(place + 1).first.map { time($0.from) }
       guard next != nil || range.missing != nil else { continue }
       lines.append(

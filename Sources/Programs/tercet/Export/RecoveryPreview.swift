@@ -129,9 +129,9 @@ struct RecoveryPreview {
         let start = backup.startedMilliseconds
         return item(source, asOf: start, isStale: settings.isOverdue(after: start, at: now))
       }
-      let end = backup.restorableUntilMilliseconds ?? backup.endedMilliseconds
+      let end = backup.latestStateMilliseconds ?? backup.endedMilliseconds
       let wal =
-        backup.restorableUntilMilliseconds == nil
+        backup.latestStateMilliseconds == nil
         ? "; the end of its WAL is unknown"
         : ", and its WAL" + (backup.missingSegment.map { " up to a gap at \($0)" } ?? "")
       let isStale = backup.missingSegment != nil || now - end > database.staleWALMilliseconds
@@ -182,7 +182,7 @@ extension BackupList {
         backups: backups.map {
           .init(label: $0.label, isFull: $0.type == .full, ended: $0.endedMilliseconds / 1_000)
         })
-      history.lastWritten = max(history.lastWritten, (backups.last?.restorableUntilMilliseconds ?? 0) / 1_000)
+      history.lastWritten = max(history.lastWritten, (backups.last?.latestStateMilliseconds ?? 0) / 1_000)
       return history
     }
     guard case .history(let stanza) = work.choose(among: histories),

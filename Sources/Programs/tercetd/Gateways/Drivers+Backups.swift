@@ -26,7 +26,10 @@ extension Drivers {
         let reach = stanza?.reaches[backup.label]
         item.cluster = stanza?.cluster
         item.restoredFrom = stanza?.restoredFrom
-        item.restorableUntilMilliseconds = reach?.until.map { $0 * 1_000 }
+        if let until = reach?.until {
+          item.archivedUntilMilliseconds = until * 1_000
+          item.restorableUntilMilliseconds = (reach?.latestTarget ?? backup.ended + 1) * 1_000
+        }
         item.missingSegment = reach?.missing
         item.passedDrill = backup.hasPassedDrill
         return item
