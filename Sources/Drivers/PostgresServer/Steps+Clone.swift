@@ -23,17 +23,56 @@ extension Steps {
     let own = LocalFiles(in: directory.data)
     // A rewind that fails may have taken the data too.
     defer { reportLosses(of: own, in: directory.data) }
-    let isRewound =
-      !action.keepsFormerData && !isRequested ? try await rewind(action, to: upstream, tools) : false
-    if !isRewound { try await copy(action, from: upstream, tools) }
+    if action.keepsFormerData || isRequested {
+      try await copy(action, from: upstream, tools)
+    } else {
+      try await rewindOrCopy(action, from: upstream, tools)
+    }
     try directory.record(copyIn: action.epoch)
     if let request = action.request { try directory.record(completedRequest: request) }
   }
 
-  /// Copies the primary's data into a separate directory. It replaces the old data once it has proven itself.
-  private func copy(
+  /// Tries the quicker way first.
+  private func rewindOrCopy(
     _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws {
+    if await isCopyQuicker(action, from: upstream, tools) {
+      logger.notice("database \(database): a full copy is quicker than a rewind through this much WAL")
+      do {
+        return try await copy(action, from: upstream, keepingSlot: true, tools)
+      } catch PostgresError.toolFailed("pg_basebackup", _, let message) {
+        // One corrupt page on the primary fails every copy, but not a rewind.
+        try Task.checkCancellation()
+        logger.notice(
+          .quoting(message, after: "database \(database): the copy has failed, so a rewind is tried"))
+      }
+    }
+    if try await rewind(action, to: upstream, tools) { return }
+    try await copy(action, from: upstream, tools)
+  }
+
+  /// False for data that is not a stopped former primary's, and if the primary gives no estimate.
+  private func isCopyQuicker(
+    _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, _ tools: Tools
+  ) async -> Bool {
+    let source = settings(action, role: .standby(upstream: upstream)).probeConnection(to: upstream)
+    guard ServerProcess.running(in: directory.data) == nil,
+      let control = try? await identifiedData(action, tools), directory.mayHoldTail(on: control.timeline),
+      let primary = try? Connection(source + [("dbname", "postgres")], within: .seconds(2)),
+      let estimate = try? RejoinEstimate(asking: primary)
+    else { return false }
+    return estimate.favoursCopy(freeBytes: Directory.freeBytes(of: directory.path) ?? 0)
+  }
+
+  /// Copies the primary's data into a separate directory. It replaces the old data once it has proven itself.
+  ///
+  /// - Parameter keepingSlot: the old data may still be rewound, and needs the WAL that its slot keeps.
+  private func copy(
+    _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, keepingSlot: Bool = false,
+    _ tools: Tools
+  ) async throws {
+    // A copy advances its slot. The old data also needs the slot where it is, should a request be cancelled.
+    let usesSlot = !keepingSlot && (action.request == nil || directory.isEmpty)
     let target = directory.cloning
     var old = try await value(ofOldData: action, beside: upstream, tools)
     // Free space first by removing the kept data that the old data will supersede.
@@ -41,7 +80,7 @@ extension Steps {
     try directory.removeUnusedTablespaces()
     try Directory.make(target, mode: 0o700, owner: tools.owner)
     do {
-      try await fetch(action, from: upstream, to: target, tools)
+      try await fetch(action, from: upstream, to: target, usingSlot: usesSlot, tools)
       try await finish(target, action, following: upstream, tools)
       // The standby served its old data during the copy.
       if try await startedStandby() != nil { try await stop() }
@@ -96,13 +135,12 @@ extension Steps {
   }
 
   private func fetch(
-    _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, to target: String, _ tools: Tools
+    _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, to target: String, usingSlot: Bool,
+    _ tools: Tools
   ) async throws {
     let settings = settings(action, role: .standby(upstream: upstream))
     let source = ServerSettings.connectionText(settings.copyConnection(to: upstream))
-    // A copy advances its slot. The old data needs the slot where it is, should the request be cancelled.
-    let slot =
-      action.request != nil && !directory.isEmpty ? [] : ["--slot", slotName(for: upstream.standbyName)]
+    let slot = usingSlot ? ["--slot", slotName(for: upstream.standbyName)] : []
     let mappings = try directory.tablespaceMappings(
       of: settings.probeConnection(to: upstream), owner: tools.owner)
     let progress = RareNotice(logger, level: .info)

@@ -130,6 +130,36 @@ extension RealServers {
       }
     }
 
+    @Test("after much more WAL than data, the old primary is copied and its data is kept whole")
+    func quickerCopy() async throws {
+      try await Lab.run { lab in
+        let identity = try await lab.part(then: { try lab.b.writeMuchWAL() })
+        try await lab.killOldPrimary()
+        let upstream = lab.b.upstream(for: "tercet_a_4")
+        try await lab.a.succeed(.clone(from: upstream), epoch: 4, identity)
+        #expect(lab.a.origin == "streamed")
+        let kept = try #require(lab.a.kept.first)
+        #expect(Directory.exists(lab.a.directory.path + "/" + kept + "/base"))
+        try await lab.a.succeed(.follow(upstream), epoch: 4, identity)
+        _ = try await lab.b.observation { $0.streamingStandbys == ["tercet_a_4"] }
+        try await eventually { (try? lab.a.side()) == [["new"]] }
+      }
+    }
+
+    @Test("if the quicker copy fails, the old primary is rewound")
+    func quickerCopyFails() async throws {
+      try await Lab.run { lab in
+        let identity = try await lab.part(then: { try lab.b.writeMuchWAL() })
+        try await lab.killOldPrimary()
+        // Only a copy needs a replication connection.
+        _ = try lab.b.administrator().query(
+          "ALTER ROLE tercet_replication NOREPLICATION", within: .seconds(60))
+        try await lab.a.succeed(.clone(from: lab.b.upstream(for: "tercet_a_4")), epoch: 4, identity)
+        #expect(lab.a.origin == "pg_rewind")
+        #expect(!Directory.exists(lab.a.directory.cloning))
+      }
+    }
+
     @Test("a rewind that is killed leaves nothing behind that could be taken for data, and a copy is made")
     func killedRewind() async throws {
       try await Lab.run { lab in
@@ -320,6 +350,13 @@ extension Lab {
 }
 
 extension Node {
+  /// Writes 260 MiB of WAL, and no data.
+  fileprivate func writeMuchWAL() throws {
+    _ = try administrator().query(
+      "SELECT pg_logical_emit_message(true, 'test', repeat('x', 1 << 20)) FROM generate_series(1, 260)",
+      within: .seconds(120))
+  }
+
   fileprivate func side() throws -> [Connection.Row] {
     try client().query("SELECT name FROM side ORDER BY name")
   }
