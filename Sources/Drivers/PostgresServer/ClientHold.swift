@@ -15,13 +15,13 @@ struct ClientHold {
     guard let server = ServerProcess.running(in: data), !DatabaseDirectory.isMarkedAsStandby(data) else {
       return
     }
-    stopped = Set(([server.pid] + sessions).filter(Self.isStopped))
+    stopped = Set(([server.pid] + sessions(of: server)).filter(Self.isStopped))
   }
 
   /// Call it at each step, because a connection from just before may have become a session.
   mutating func keep(on server: ServerProcess) {
     stop(server.pid)
-    for pid in sessions { stop(pid) }
+    for pid in sessions(of: server) { stop(pid) }
   }
 
   mutating func release() {
@@ -29,8 +29,8 @@ struct ClientHold {
     stopped = []
   }
 
-  private var sessions: [pid_t] {
-    ServerProcess.all(in: data).filter { ProcessRole(title: ServerProcess.title(of: $0)) == .client }
+  private func sessions(of server: ServerProcess) -> [pid_t] {
+    server.children(in: data).filter { ProcessRole(title: ServerProcess.title(of: $0)) == .client }
   }
 
   private mutating func stop(_ pid: pid_t) {

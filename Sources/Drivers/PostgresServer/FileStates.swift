@@ -2,7 +2,7 @@
 package struct FileStates {
   private var files: [(path: String, state: FileState?)] = []
 
-  init(_ paths: [String]) { add(paths) }
+  package init(_ paths: [String]) { add(paths) }
 
   mutating func add(_ paths: [String]) {
     for path in paths where !files.contains(where: { $0.path == path }) {

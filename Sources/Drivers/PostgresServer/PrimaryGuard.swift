@@ -34,6 +34,7 @@ public struct PrimaryGuard {
   private var fenceCheck = FenceCheck()
   /// The server that has shown the closed fence to hold, and how often one has shown the opposite since.
   private var proof: (server: ServerProcess.Identity?, leaks: Int) = (nil, 0)
+  private var sweep = SessionSweep()
   /// Set once the fence is proven and the last session has ended. No session can begin while these files are unchanged,
   /// so the guard need not search the machine's processes.
   private var settled: (files: FileStates, nextStep: Instant)?
@@ -103,7 +104,7 @@ public struct PrimaryGuard {
     var fence = fence
     // Only the server's own word opens a settled fence.
     let rejects = fence.rejectsClients(at: Self.now) {
-      exposure.isExposed(server) ?? (wasSettled || seemsExposed())
+      exposure.isExposed(server) ?? (wasSettled || seemsExposed(server))
     }
     self.fence = fence
     if rejects != FenceFile.isClosed(in: data) || rejects && directory.isEdited(AccessRules.hostFile) {
@@ -114,25 +115,14 @@ public struct PrimaryGuard {
       forgetProof()
       return true
     }
-    // Only a search after the proof is final, because a session may have been authenticating during the reload.
     let isProven = proof.server == server.identity
-    let haveSessionsEnded = isProven && wasSettled || endSessions(of: server)
+    let haveSessionsEnded =
+      isProven && wasSettled || sweep.endSessions(of: server, in: data, provenUnder: isProven ? files : nil)
     // A held session takes its signal to end before it answers anything.
     hold.release()
     if isProven, haveSessionsEnded { settled = (files, Self.now + Self.settledInterval) }
     verify(server)
     return true
-  }
-
-  /// Returns whether the server had no session, and no process that may become one.
-  private func endSessions(of server: ServerProcess) -> Bool {
-    var isEmpty = true
-    for pid in ServerProcess.all(in: data) where pid != server.pid {
-      let role = ProcessRole(title: ServerProcess.title(of: pid))
-      if role == .client { kill(pid, SIGTERM) }
-      if role != .other { isEmpty = false }
-    }
-    return isEmpty
   }
 
   /// Postgres keeps its old rules if it cannot load the new ones, and tells only its log.
@@ -146,15 +136,16 @@ public struct PrimaryGuard {
   private mutating func forgetProof() {
     proof = (nil, 0)
     fenceCheck = FenceCheck()
+    sweep = SessionSweep()
   }
 
   private func killServer() { for pid in ServerProcess.all(in: data) { kill(pid, SIGKILL) } }
 
   /// For a server that is overloaded or hung: judges by its configuration file and process titles.
-  private func seemsExposed() -> Bool {
+  private func seemsExposed(_ server: ServerProcess) -> Bool {
     let waits = DurableFile.text(data + "/tercet.conf")?.contains("synchronous_standby_names = '\"") ?? true
     return waits
-      && !ServerProcess.all(in: data).map(ServerProcess.title).contains {
+      && !server.children(in: data).map(ServerProcess.title).contains {
         $0.hasPrefix(ServerProcess.senderTitle) && $0.contains(" streaming ")
       }
   }

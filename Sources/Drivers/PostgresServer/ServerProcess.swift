@@ -36,9 +36,26 @@ package struct ServerProcess: Hashable, Sendable {
   /// All PostgreSQL processes with this working directory: a postmaster, its children and their orphans.
   /// Other processes there, such as a user's shell, are excluded.
   package static func all(in directory: String) -> [pid_t] {
-    Directory.names(in: "/proc").compactMap { pid_t($0) }.filter {
-      isPostgres($0) && works($0, in: directory)
+    Directory.names(in: "/proc").compactMap { pid_t($0) }.filter { belongs($0, to: directory) }
+  }
+
+  /// Whether `all(in:)` would list the process.
+  static func belongs(_ pid: pid_t, to directory: String) -> Bool {
+    isPostgres(pid) && works(pid, in: directory)
+  }
+
+  /// The processes that this postmaster has started. Unlike `all(in:)`, it costs nothing for the machine's other
+  /// processes, so it suits a loop that runs for each database.
+  ///
+  /// The kernel's list may skip a child while the postmaster reaps another (`proc_tid_children(5)`). So only `all(in:)`
+  /// proves that a process is absent, unless the postmaster is stopped.
+  ///
+  /// - Parameter dataDirectory: is searched if the kernel was built without such lists.
+  package func children(in dataDirectory: String) -> [pid_t] {
+    guard let list = DurableFile.text("/proc/\(pid)/task/\(pid)/children") else {
+      return Self.all(in: dataDirectory).filter { $0 != pid }
     }
+    return list.split(separator: " ").compactMap { pid_t($0) }
   }
 
   /// Judged by the program's name: `postgres`, `initdb`, `pg_basebackup`, `pg_ctl` and so on.

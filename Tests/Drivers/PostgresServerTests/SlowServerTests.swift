@@ -44,6 +44,57 @@ extension RealServers {
       }
     }
 
+    @Test("a stopped postmaster's children include its sessions, and no process of another server")
+    func children() async throws {
+      try await Lab.run { lab in
+        _ = try await lab.replicate()
+        let data = lab.a.directory.data
+        let server = try #require(ServerProcess.running(in: data))
+        let client = try lab.a.client()
+        defer { withExtendedLifetime(client) {} }
+        let session = try #require(
+          try client.query("SELECT pg_backend_pid()").first?[0].flatMap { pid_t($0) })
+        kill(server.pid, SIGSTOP)
+        defer { kill(server.pid, SIGCONT) }
+        try await eventually("every live process of the server is listed") {
+          let children = server.children(in: data)
+          return children.contains(session)
+            && Set(ServerProcess.all(in: data)).subtracting(children) == [server.pid]
+        }
+        #expect(Set(server.children(in: data)).isDisjoint(with: ServerProcess.all(in: lab.b.directory.data)))
+      }
+    }
+
+    @Test("behind a proven fence, only the sessions that the first search has found are watched")
+    func sweep() async throws {
+      try await Lab.run { lab in
+        try await lab.a.succeed(.initialize, epoch: 1)
+        let data = lab.a.directory.data
+        let server = try #require(ServerProcess.running(in: data))
+        let client = try lab.a.client()
+        defer { withExtendedLifetime(client) {} }
+        let session = try #require(
+          try client.query("SELECT pg_backend_pid()").first?[0].flatMap { pid_t($0) })
+        // A stopped session outlasts its signal.
+        kill(session, SIGSTOP)
+        let fence = data + "/test.fence"
+        let files = FileStates([fence])
+        var sweep = SessionSweep()
+        let hasEndedBeforeProof = sweep.endSessions(of: server, in: data, provenUnder: nil)
+        #expect(!hasEndedBeforeProof && sweep.watched == nil)
+        let hasEnded = sweep.endSessions(of: server, in: data, provenUnder: files)
+        #expect(!hasEnded && (sweep.watched ?? []).contains(session))
+        kill(session, SIGCONT)
+        try await eventually("the session ends") {
+          sweep.endSessions(of: server, in: data, provenUnder: files)
+        }
+        #expect(throws: PostgresError.self) { try client.query("SELECT 1") }
+        #expect(sweep.watched == [])
+        try DurableFile.write("changed", to: fence)
+        #expect(sweep.watched == nil)
+      }
+    }
+
     /// The callers' ends that are open (01), or closed and waiting for the server's end (05).
     private func connections(toPort port: Int) throws -> Int {
       // `String(contentsOfFile:)` would read only the first page.
