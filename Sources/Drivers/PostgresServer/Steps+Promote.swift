@@ -7,17 +7,12 @@ extension Steps {
   /// Promotes the standby without losing any WAL that it received. Once it stops receiving, the old primary
   /// can no longer acknowledge commits. This, and not a clock, keeps two primaries from both acknowledging.
   func promote(_ action: DatabaseAction, _ tools: Tools) async throws {
-    // A standby that paused for its primary's higher limits would exit on promotion. Restart it with those
-    // limits.
-    if let server = ServerProcess.running(in: directory.data),
-      (try? Connection(to: server).isReplayPaused()) == true
-    {
-      try await stop(isUrgent: true)
-    }
-    let control = try await identifiedData(action, tools)
+    try await checkBeforePromotion(action, tools)
     requeueWAL(action.specification)
     let detached = ServerSettings.Role.standby(upstream: nil)
     if ServerProcess.running(in: directory.data) == nil {
+      // The start needs the primary's limits from the control file.
+      let control = try await identifiedData(action, tools)
       if !directory.isMarkedAsStandby {
         // Resume a promotion if the server stopped during it, or before it was committed.
         guard directory.promotingEpoch == action.epoch else {
@@ -41,6 +36,23 @@ extension Steps {
       try await leaveRecovery(connection)
     }
     try await settleAsPrimary(action, server, tools)
+  }
+
+  /// Throws unless the data is this database's, and stops a server that cannot be promoted as it runs.
+  ///
+  /// A server that answers is asked in place of `pg_controldata`. Programs are started one at a time, so the promotions of
+  /// a node's databases would wait for each other.
+  private func checkBeforePromotion(_ action: DatabaseAction, _ tools: Tools) async throws {
+    if let server = ServerProcess.running(in: directory.data), let connection = try? Connection(to: server) {
+      // A standby that paused for its primary's higher limits would exit on promotion. Restart it with those
+      // limits.
+      if (try? connection.isReplayPaused()) ?? false {
+        try await stop(isUrgent: true)
+      } else if let found = try? connection.systemIdentifier(), found == action.systemIdentifier {
+        return
+      }
+    }
+    _ = try await identifiedData(action, tools)
   }
 
   /// A standby that started during a transaction with more than 64 subtransactions accepts no connections
@@ -150,6 +162,10 @@ extension Steps {
 }
 
 extension Connection {
+  fileprivate func systemIdentifier() throws -> UInt64? {
+    try query("SELECT system_identifier FROM pg_control_system()").first?[0].flatMap { UInt64($0) }
+  }
+
   fileprivate func walReceiver() throws -> pid_t? {
     // pg_stat_wal_receiver does not show one that is still connecting.
     try query("SELECT pid FROM pg_stat_activity WHERE backend_type = 'walreceiver'").first?.first

@@ -158,6 +158,20 @@ extension RealServers {
       }
     }
 
+    @Test("a running standby is promoted without pg_controldata, but not as another database")
+    func promotedWithoutProgram() async throws {
+      try await Lab.run { lab in
+        let identity = try await lab.replicate()
+        try await lab.b.refuse(.promote, epoch: 3, identity + 1, saying: "\(identity + 1)")
+        #expect(try lab.b.administrator().query("SELECT pg_is_in_recovery()") == [["t"]])
+        let programs = try WrappedPrograms(for: lab.b)
+        try await programs.replace("pg_controldata", with: "exit 1")
+        await lab.b.restartDriver(binaries: programs.configuration.binaries)
+        try await lab.b.succeed(.promote, epoch: 3, identity)
+        #expect(try lab.b.administrator().query("SELECT pg_is_in_recovery()") == [["f"]])
+      }
+    }
+
     @Test(
       "an old primary with rows of its own never counts as following, though it is sent what comes before")
     func tailOfItsOwn() async throws {

@@ -119,8 +119,9 @@ final class Node: Sendable {
   var troubles: [String] { state.withLock { $0.troubles } }
 
   /// Replaces the driver by a new one that knows nothing but what is on the disk.
-  func restartDriver(startTimeout: Duration? = nil) async {
+  func restartDriver(startTimeout: Duration? = nil, binaries: String? = nil) async {
     var configuration = configuration
+    if let binaries { configuration.binaries = binaries }
     if let startTimeout { configuration.startTimeout = startTimeout }
     await driver.shutdown()
     state.withLock { $0.observing }?.cancel()
