@@ -17,9 +17,10 @@ from timing import within
 
 
 class SiteWriter(Writer):
-    """Slow enough that the sites remain nearly idle. Its pause is the resolution of the failover's time."""
+    """Slow enough that the sites remain nearly idle."""
 
     pause_seconds = 0.5
+    standby_pause_seconds = 0.2
     reconnect_seconds = 2
 
     def __init__(self, site: Site, zone: str, inserts: Inserts) -> None:
@@ -85,6 +86,7 @@ def measure(sites: ManagedSites, *, cores: int | None, heal_after: float, limit:
         within(120, "all sites write", lambda: all(each.writes() for each in records.values()), interval=0.5)
         if cores:
             limit_cores(cores)
+        before = lab_programs.processor_seconds()
         cut = lab.cut("a")
         say("zone a is cut off")
         within(
@@ -94,6 +96,7 @@ def measure(sites: ManagedSites, *, cores: int | None, heal_after: float, limit:
             since=cut,
             interval=0.5,
         )
+        spent = {program: seconds - before[program] for program, seconds in lab_programs.processor_seconds().items()}
         first_writes = sorted(records[site].writes("b", since=cut)[0].ended - cut for site in moving)
         say(f"the first writes, in seconds: {' '.join(f'{each:.1f}' for each in first_writes)}")
         shares = lab_programs.percent_of_a_core(heal_after)
@@ -109,6 +112,8 @@ def measure(sites: ManagedSites, *, cores: int | None, heal_after: float, limit:
         "cut: the first site writes, s": first_writes[0],
         "  half of them": statistics.median(first_writes),
         "  all": first_writes[-1],
+        "processor time until then, s": sum(spent.values()),
+        **{f"  in {program}": spent[program] for program in ("Postgres", "tercetd", "guards")},
         "then, % of a core": sum(shares.values()),
         "  of which guards": shares["guards"],
         "healed: all in sync, s": seconds_until_in_sync(limit),

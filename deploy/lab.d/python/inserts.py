@@ -33,6 +33,8 @@ class Writer(threading.Thread):
     """Writes from one zone to one server whenever that is not in recovery, whatever the managers say of it."""
 
     pause_seconds = PAUSE_SECONDS
+    # Between two questions to a standby, so it is the resolution of a failover's time.
+    standby_pause_seconds = PAUSE_SECONDS
     reconnect_seconds = RECONNECT_SECONDS
 
     def __init__(self, origin: str, server: str, keys: Iterator[int]) -> None:
@@ -56,7 +58,7 @@ class Writer(threading.Thread):
 
     def use(self, session: Session) -> None:
         while self.ask(session, "SELECT pg_is_in_recovery()") == "True":
-            self.stopping.wait(self.pause_seconds)
+            self.stopping.wait(self.standby_pause_seconds)
         self.last_seen_as_primary = time.monotonic()
         while True:
             key, began = next(self.keys), time.monotonic()
