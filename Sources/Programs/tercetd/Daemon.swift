@@ -109,7 +109,7 @@ struct Daemon: AsyncParsableCommand {
       try await serve(configuration, registry, telemetry, store, systemd, until: signals, logger: logger)
     } catch {
       logger.critical("stopped", metadata: ["reason": "\(logStore.explain(error))"])
-      await logStore.announce(error, store)
+      if error is LogStoreError { await logStore.announce(error, store) }
       // Delay the exit until this node counts as lost. Restarted at once, as on a full disk, it would report
       // often enough to be assigned work that it cannot do.
       if let halt = error as? RuntimeService.Halt { await pause(for: halt.lostAfter + .seconds(1)) }
@@ -174,8 +174,11 @@ struct Daemon: AsyncParsableCommand {
       restarts: restarts)
     let failedRequests = configuration.failedRequestLog(runtime: runtime, logger: logger)
     let keys = KeyRecorder(gateway: runtime, authorityPEM: store.current.authorityPEM, logger: logger)
+    let manager = RuntimeService(runtime: runtime, monitor: monitor) { halt in
+      await LogStoreCheck(configuration: configuration).announce(halt, store)
+    }
     var services: [any Service] = [
-      RuntimeService(runtime: runtime, monitor: monitor), monitor, restarts, keys,
+      manager, monitor, restarts, keys,
       OperatorServer(
         configuration: configuration.operatorServer(inspector, failedRequests, keys), gateway: runtime,
         registry: registry,
@@ -251,6 +254,8 @@ extension FailedRequestLog: Service {}
 struct RuntimeService: Service {
   let runtime: ManagerRuntime
   let monitor: Monitor
+  /// Tells the other managers of a halt. The daemon's end can take seconds, in which they would alert without a reason.
+  let announce: @Sendable (Halt) async -> Void
 
   func run() async throws {
     let observing = Task { await runtime.observe(containers: monitor.observe) }
@@ -263,8 +268,12 @@ struct RuntimeService: Service {
     observing.cancel()
     await observing.value
     let lostAfter = await runtime.view().maximumReportAge
+    guard let reason else { return await runtime.shutdown() }
+    let halt = Halt(reason: reason, lostAfter: .nanoseconds(lostAfter.nanoseconds))
+    async let announced: Void = announce(halt)
     await runtime.shutdown()
-    if let reason { throw Halt(reason: reason, lostAfter: .nanoseconds(lostAfter.nanoseconds)) }
+    await announced
+    throw halt
   }
 
   /// The manager has halted itself; restarting it is the operator's choice.

@@ -124,6 +124,38 @@ def test_damaged_log_store(receivers):
     receivers.check_single(alert)
 
 
+@pytest.mark.lab(shop.Shop(), reusable=False)
+def test_halt_on_full_disk(receivers):
+    """The witness's log is on a small disk, which fills while the manager runs."""
+    (store,) = (lab.DIRECTORY / "c").rglob("raft.sqlite")
+    directory, copy = store.parent, lab.DIRECTORY / "moved"
+
+    def move_log(command):
+        # A halted manager may have ended already.
+        lab.run("stop", "c", exit_codes=(0, 1))
+        script = f"cp -a {directory} {copy} && {command} {directory} && cp -a {copy}/. {directory} && rm -r {copy}"
+        check(in_zone("c", "sh", "-c", script)[0] == 0, "the log is moved")
+
+    def has_halted():
+        # SQLite reuses its files' space, so one entry may not need any.
+        lab.tercet("node", "label", "a", f"filler={time.time()}", "--detach", "--manager", "a")
+        return "node_lost" in codes()
+
+    move_log("mount -t tmpfs -o size=64m,mode=700 small")
+    shop.start_managers(["c"])
+    shop.wait_until_healthy()
+    in_zone("c", "dd", "if=/dev/zero", f"of={directory}/filler", "bs=4k")
+    wait_until("the manager halts", has_halted, 60)
+    wait_until("the status has the cause", lambda: "log_store_refused" in codes())
+    (message,) = (each["message"] for each in lab.status()["problemDetails"] if each["code"] == "log_store_refused")
+    check("has halted" in message and "is full" in message, f"it names the full disk: {message}")
+    in_zone("c", "rm", f"{directory}/filler")
+    move_log("umount")
+    shop.start_managers(["c"])
+    lab.tercet("node", "label", "a", "--remove", "filler")
+    shop.wait_until_healthy()
+
+
 def test_ordinary_work(receivers, app):
     """A deploy, a switchover, maintenance with restarts, and pauses within the tolerance."""
     lab.tercet("cluster", "settings", "tolerance=5s")
