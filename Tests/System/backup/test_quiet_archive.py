@@ -53,7 +53,7 @@ def is_archived(site, segment):
 def close_segment():
     """Returns when the repository and the secondary have the whole segment."""
     wait_until_confirmed(switch_wal())
-    caught_up = "SELECT flush_lsn >= pg_current_wal_lsn() FROM pg_stat_replication"
+    caught_up = "SELECT flush_lsn >= pg_current_wal_lsn() FROM pg_stat_replication WHERE state = 'streaming'"
     within(30, "the secondary has all WAL", lambda: query(caught_up) == [(True,)])
 
 
