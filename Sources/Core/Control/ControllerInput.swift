@@ -34,6 +34,8 @@ public struct ControllerInput: Sendable {
   var cut: ZoneCut?
   /// The nodes that have not heard the leader for `databaseManagerGrace`.
   var longDeaf: [String] = []
+  /// See `Controllers.nodesWithFailedBalancer`.
+  var failedBalancers: [String] = []
 
   public init(
     state: State, reports: SortedMap<String, Report>, heard: SortedMap<String, Instant>,

@@ -56,6 +56,7 @@ public struct Controllers: Hashable, Sendable {
     if pass.intents.isEmpty {
       input.cut = findCut(input, &pass)
       input.longDeaf = longDeafNodes(input, &pass)
+      input.failedBalancers = nodesWithFailedBalancer(input, &pass)
       mediator = neededMediator(input, &pass)
       decideDatabases(input, &pass)
       decideBackups(input, &pass)

@@ -4,6 +4,7 @@ import Raft
 /// A condition that must hold for some time before the controllers act on it.
 enum Condition: Hashable, Comparable, Sendable {
   case engineAway(node: String)
+  case balancerFailed(node: String)
   case takesTasks(node: String)
   case outOfTouch(node: String)
   /// The node reports that it does not hear the leader.
@@ -20,6 +21,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case replaced(TaskID)
   /// The service has unhealthy tasks, and none of its hung containers is being stopped.
   case noHungOrphan(ServiceName)
+  /// All tasks of the service are behind failed load balancers, and another node could take one.
+  case mayLeaveBalancer(ServiceName)
   case done(TaskID)
   case jobTaskRunning(TaskID)
   /// A node does not reach any task of a service that a job observes.

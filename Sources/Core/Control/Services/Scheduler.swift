@@ -19,9 +19,9 @@ struct Setbacks: Hashable, Sendable {
 }
 
 /// Chooses nodes for tasks. After filtering, it prefers nodes without repeated failures, then those that are
-/// not cut off from the service's site, then the zone with the fewest tasks of the service, then the spread labels, then
-/// the node with the fewest tasks of the service, then the fewest overall. Ties go to the first name, so that the choice
-/// is deterministic.
+/// not cut off from the service's site, then those whose load balancer has not failed for long, then the zone with the
+/// fewest tasks of the service, then the spread labels, then the node with the fewest tasks of the service, then the
+/// fewest overall. Ties go to the first name, so that the choice is deterministic.
 ///
 /// Local volumes add two preferences: new data goes to a node that fits all single replicas which need it, and among
 /// nodes that are equally good for the spread a slot returns to its previous one. The latter also holds for a slot with
@@ -252,6 +252,7 @@ struct Scheduler {
       isAvoided: avoids(node.name, for: name) || input.state.pins.releasedNode(of: name) == node.name ? 1 : 0,
       separations: group.count { !input.state.services.fits($0, on: input.state.nodes[node.name]) },
       isCutOff: input.site(of: name.stack)?.other.zone == node.zone,
+      lacksBalancer: input.failedBalancers.contains(node.name),
       zone: spread.zones[node.zone] ?? 0,
       labels: spread.labels.map { $0.counts[node.label($0.name)] ?? 0 },
       node: spread.nodes[node.name] ?? 0,
@@ -264,6 +265,7 @@ struct Scheduler {
     var isAvoided: Int
     var separations: Int
     var isCutOff: Bool
+    var lacksBalancer: Bool
     var zone: Int
     var labels: [Int]
     var node: Int
@@ -275,6 +277,7 @@ struct Scheduler {
       if left.isAvoided != right.isAvoided { return left.isAvoided < right.isAvoided }
       if left.separations != right.separations { return left.separations < right.separations }
       if left.isCutOff != right.isCutOff { return right.isCutOff }
+      if left.lacksBalancer != right.lacksBalancer { return right.lacksBalancer }
       if left.zone != right.zone { return left.zone < right.zone }
       for (one, other) in zip(left.labels, right.labels) where one != other { return one < other }
       return (left.node, left.isNew, left.all, left.name) < (right.node, right.isNew, right.all, right.name)

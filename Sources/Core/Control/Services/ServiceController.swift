@@ -24,6 +24,7 @@ extension Controllers {
       plan.adjustCount(&pass)
       plan.advanceRollout(&timers, &pass)
       plan.joinSite(&pass)
+      plan.leaveFailedBalancer(&timers, &pass)
       plan.replaceStaleCaches(pacedBy: &cacheReplacements, &timers, &pass)
       plan.rebalance(&timers, &pass)
       plan.checkAssignments(&pass)

@@ -79,9 +79,7 @@ extension ClusterSimulation {
         lists(service, on: host)
           && (host == index || machines[index].balancer.forwards(to: machines[host].name))
       }
-      if !answers, !reached.contains(where: { runsBehindDeadBalancer(service, on: $0) }) {
-        found.append(.noTask(service))
-      }
+      if !answers { found.append(.noTask(service)) }
     }
     return found
   }
@@ -92,12 +90,6 @@ extension ClusterSimulation {
       container.isOf(service) && machines[host].containers.answers(container)
         && machines[host].balancer.has(container.task) && machines[host].sharing.serves(container)
     }
-  }
-
-  /// No visitor reaches such a task, but the leader does not move it. It counts until the leader does.
-  private func runsBehindDeadBalancer(_ service: ServiceName, on host: Int) -> Bool {
-    machines[host].balancer.isDown
-      && machines[host].containers.running.contains { $0.isOf(service) && $0.isHealthy }
   }
 
   private func commitsNow(_ name: String, on index: Int) -> Bool {
