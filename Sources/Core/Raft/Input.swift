@@ -7,7 +7,8 @@ public enum Input: Hashable, Sendable {
   /// Commands to append, in order, as one batch. Answered by `Effect.appended` or `.refused`.
   case propose(token: UInt64, commands: [[UInt8]])
   /// Changes who votes and who only replicates. Answered by `Effect.appended` or `.refused`; the change is
-  /// complete once `Raft.membership` is no longer joint and its entry is committed.
+  /// complete once `Raft.membership` is no longer joint and its entry is committed. With
+  /// `Admission.recognizesReverts`, a change that adds a member is answered after a round trip to a quorum.
   case changeMembers(token: UInt64, voters: [NodeID], learners: [NodeID])
   /// A linearizable read (ReadIndex, Raft thesis 6.4). Answered by `Effect.readReady` or `.refused`.
   /// The token is the caller's, unique within the process.
@@ -80,7 +81,7 @@ public enum Refusal: Hashable, Sendable {
   case changeUnderWay
   /// A membership without voters, or with a member that is both voter and learner.
   case impossibleMembership
-  /// The leader lost its leadership before it could confirm the read.
+  /// The leader lost its leadership before it could confirm the read, or the addition of a member.
   case leadershipLost
   /// The node has halted.
   case halted

@@ -20,7 +20,8 @@ extension Raft {
     register(.member(sender, number: number))
   }
 
-  private mutating func register(_ asker: ReadQueue.Asker) {
+  /// Answers the asker once a quorum has confirmed this leader in a new round.
+  mutating func register(_ asker: ReadQueue.Asker) {
     guard log.term(at: commitIndex) == term else {
       leading.reads.addEarly(asker)
       return
@@ -53,6 +54,8 @@ extension Raft {
     switch read.asker {
     case .local(let token): output.append(.readReady(token: token, index: read.index))
     case .member(let node, let number): send(.readReply(number: number, index: read.index), to: node)
+    case .addition(let token, let voters, let learners):
+      additionConfirmed(voters: voters, learners: learners, token: token)
     }
   }
 }

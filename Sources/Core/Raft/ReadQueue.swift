@@ -6,6 +6,8 @@ struct ReadQueue: Hashable, Sendable {
   enum Asker: Hashable, Sendable {
     case local(token: UInt64)
     case member(NodeID, number: UInt64)
+    /// A change of the membership that adds a member needs the same proof.
+    case addition(token: UInt64, voters: [NodeID], learners: [NodeID])
   }
   struct Waiting: Hashable, Sendable {
     let asker: Asker
@@ -21,6 +23,10 @@ struct ReadQueue: Hashable, Sendable {
   private(set) var early: [Asker] = []
 
   var isEmpty: Bool { waiting.isEmpty && early.isEmpty }
+
+  var hasAddition: Bool {
+    waiting.contains { if case .addition = $0.asker { true } else { false } }
+  }
 
   mutating func add(_ asker: Asker, index: Index, round: UInt64) {
     waiting.append(Waiting(asker: asker, index: index, round: round))
@@ -45,8 +51,11 @@ struct ReadQueue: Hashable, Sendable {
 
   /// The local askers of all reads that wait, in order.
   var localTokens: [UInt64] {
-    (waiting.map(\.asker) + early).compactMap { asker in
-      if case .local(let token) = asker { token } else { nil }
+    (waiting.map(\.asker) + early).compactMap { asker -> UInt64? in
+      switch asker {
+      case .local(let token), .addition(let token, _, _): token
+      case .member: nil
+      }
     }
   }
 }

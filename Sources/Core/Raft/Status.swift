@@ -56,8 +56,11 @@ extension Raft {
   /// The membership in force: the latest in the log, committed or not.
   public var membership: Membership { memberships.current }
 
-  /// Whether the membership in force is committed and not joint: no change of it is under way.
-  public var isMembershipSettled: Bool { memberships.currentIndex <= commitIndex && !membership.isJoint }
+  /// Whether no change of the membership is under way: it is committed and not joint, and no addition waits.
+  public var isMembershipSettled: Bool {
+    if case .leading(let leading) = state, leading.reads.hasAddition { return false }
+    return memberships.currentIndex <= commitIndex && !membership.isJoint
+  }
 
   /// The place of the latest snapshot, stored or not.
   public var snapshotPosition: Position { latestSnapshot.position }

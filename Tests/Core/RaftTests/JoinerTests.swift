@@ -80,7 +80,10 @@ struct JoinerTests {
     var cluster = RaftCluster(3, nonMembers: 1, settings: settings, recognizesReverts: true)
     cluster.elect(1)
     cluster.step(1, .changeMembers(token: 0, voters: [1, 2, 3, 4], learners: []))
-    cluster.settle { $0.isBetween(1, 4) && withholding(2)($0) }
+    // The voters confirm the leader, and get no entry.
+    cluster.settle {
+      $0.concerns(4) ? $0.isBetween(1, 4) && withholding(2)($0) : $0.append?.entries.first == nil
+    }
     let saved = cluster.save(4)
     cluster.pass(.milliseconds(250)) { $0.isBetween(1, 4) }
     #expect(saved.node.disk.durable.membership.voters.isEmpty && cluster[4].membership.isVoter(4))
@@ -96,6 +99,39 @@ struct JoinerTests {
     cluster.step(leader, .changeMembers(token: 0, voters: [1, 2, 3, 4], learners: []))
     cluster.pass(.seconds(3))
     #expect(cluster[4].revert(of: 4) == nil && cluster[4].isCurrent && cluster.violation == nil)
+  }
+
+  @Test("a leader that resumes from a snapshot of its memory gives it no second history")
+  func resumedLeader() {
+    var cluster = RaftCluster(3, nonMembers: 1, recognizesReverts: true)
+    cluster.elect(1)
+    cluster.pass(.seconds(1))
+    let saved = cluster.save(1)
+    cluster.propose(1, at: 1)
+    cluster.pass(.milliseconds(300))
+    cluster.resume(from: saved)
+    _ = cluster.takeAnswers()
+    cluster.propose(2, at: 1)
+    cluster.step(1, .changeMembers(token: 7, voters: [1, 2, 3], learners: [4]))
+    cluster.settle { $0.isBetween(1, 4) }
+    #expect(cluster[4].lastPosition == .zero && !cluster[1].isMembershipSettled)
+
+    cluster.pass(.seconds(3))
+    #expect(cluster.takeAnswers().contains(.refused(token: 7, .leadershipLost)))
+    #expect(cluster[4].lastPosition == .zero && cluster.violation == nil)
+  }
+
+  @Test("it is added once a quorum has confirmed the leader, and no other change overtakes that")
+  func confirmedAddition() {
+    var cluster = RaftCluster(3, nonMembers: 1, recognizesReverts: true)
+    cluster.elect(1)
+    _ = cluster.takeAnswers()
+    cluster.step(1, .changeMembers(token: 1, voters: [1, 2, 3], learners: [4]))
+    cluster.step(1, .changeMembers(token: 2, voters: [1, 2], learners: []))
+    #expect(cluster.takeAnswers() == [.refused(token: 2, .changeUnderWay)])
+    cluster.settle()
+    #expect(cluster.takeAnswers().contains(.appended(token: 1, first: 2, count: 1, term: 1)))
+    #expect(cluster[1].isMembershipSettled && cluster[4].membership.learners == [4])
   }
 
   /// Loses the entries from `index` on that are sent to node 4.

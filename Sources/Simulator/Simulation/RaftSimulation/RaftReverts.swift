@@ -34,13 +34,6 @@ package struct RaftReverts: Sendable {
     return isKnown && !others.isEmpty ? snapshot : nil
   }
 
-  /// The nodes that this one may make members. A reverted node adds none before it has returned, because a new
-  /// member has not seen it pass the snapshot.
-  func possibleMembers(of node: NodeID, in cluster: RaftCluster) -> [NodeID] {
-    guard latest?.node == node, !hasReturned(in: cluster) else { return cluster.nodes.map(\.id) }
-    return cluster.disk(node).durable.membership.members
-  }
-
   private func hasReturned(in cluster: RaftCluster) -> Bool {
     guard let latest else { return true }
     return Self.watermarks(of: latest.node, in: cluster).map {

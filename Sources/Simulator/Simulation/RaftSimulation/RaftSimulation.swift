@@ -291,9 +291,6 @@ extension RaftSimulation {
     for id in ids {
       if random.chance(60) { voters.append(id) } else if random.chance(50) { learners.append(id) }
     }
-    let possible = reverts.possibleMembers(of: node, in: cluster)
-    voters = voters.filter(possible.contains)
-    learners = learners.filter(possible.contains)
     step(node, .changeMembers(token: tokens, voters: voters, learners: learners))
   }
 
