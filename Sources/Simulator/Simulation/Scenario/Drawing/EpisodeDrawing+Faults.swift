@@ -123,7 +123,9 @@ extension EpisodeDrawing {
       return once(3).at(soon, ask: .database(.promote, of: database)).at(2_000 + 2 * length, healing)
     case .damage:
       return site.nodes.count > 1 ? Episode(.loss, weight: 2, .postgres(server, fault)) : nil
-    case .thaw, .healthy, .unobserved: return nil
+    case .thaw, .healthy: return nil
+    // `ScheduleDrawing.unobservedServer` draws it.
+    case .unobserved: return nil
     }
   }
 

@@ -77,8 +77,8 @@ struct EpisodeDrawing: Sendable {
         .image(image, passesEarly ? $0.passingEarly : $0)
       }
     case .postgres:
-      // The invariants are not known to hold if an unobserved server meets other faults.
-      let faults = ServerFault.allCases.filter { $0 != .unobserved }
+      // A kind's place decides its draws, so a later kind comes last.
+      let faults = ServerFault.allCases.filter { $0 != .unobserved } + [.unobserved]
       return faults.map { .postgres($0 == .damage ? copies.own : server, $0) }
     case .varnish: return CacheFault.allCases.map { .varnish(host, $0) }
     case .haproxy: return BalancerFault.allCases.map { .haproxy(host, $0) }
@@ -149,7 +149,7 @@ struct EpisodeDrawing: Sendable {
   private var secondary: Target {
     site.nodes.count == 1 ? machine : database.map { .secondaryOf($0) } ?? .secondary
   }
-  private var server: Target { dice.pick([primary, secondary, .all], "server") }
+  var server: Target { dice.pick([primary, secondary, .all], "server") }
   private var host: Target { dice.isOne(in: 3, "all hosts") ? .all : machine }
   private var victims: Target { dice.isOne(in: 6, "all machines") ? .all : victim }
 

@@ -56,7 +56,7 @@ extension Scenario {
     if featured?.episode.role != .loss, let steps = schedule.neverHealing(scenario.steps) {
       scenario.steps = steps
     } else {
-      if featured?.episode.role != .loss { scenario.steps += schedule.longOutage }
+      if featured?.episode.role != .loss { scenario.steps += schedule.longOutage + schedule.unobservedServer }
       scenario.eventually = Eventually(within: .seconds(60), goals: Goal.allCases)
     }
     scenario.expect = [.linearizable]

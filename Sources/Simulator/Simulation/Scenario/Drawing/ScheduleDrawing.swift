@@ -240,6 +240,25 @@ struct ScheduleDrawing: Sendable {
     return [.init(.then(.seconds(10)), outage), .init(.then(.seconds(65)), [.restore(.all)])]
   }
 
+  /// A database server that its node cannot observe meets another fault or a switchover. Empty for most runs.
+  ///
+  /// It has its own dice and follows all other steps, so it changes none of them.
+  var unobservedServer: [Scenario.Step] {
+    let drawing = EpisodeDrawing(site: site, dice: dice.own("unobserved server"))
+    guard limits.allowsLastingFaults, !hasLoss, drawing.dice.isOne(in: 5, "drawn"),
+      let fault = draw("fault", drawing, \.disrupts)
+    else { return [] }
+    let unobserved = Incident.postgres(drawing.server, .unobserved)
+    let switchover = Incident.operate(.database(.promote, of: drawing.database), via: nil)
+    let second = drawing.dice.isOne(in: 3, "switchover") ? [switchover] : fault.steps[0].incidents
+    guard ([unobserved] + second).allSatisfy(limits.allowsIncident) else { return [] }
+    return [
+      .init(.then(.seconds(10)), [unobserved]),
+      .init(.then(duration(1 + drawing.dice.below(anyOf: [500, 8_000], "delay"))), second),
+      .init(.then(duration(drawing.length)), [.restore(.all)]),
+    ]
+  }
+
   /// Ends all faults soon after the last has begun.
   private func ended(_ timed: [Episode.Step]) -> [Scenario.Step] {
     let last = timed.filter { $0.incidents.contains(where: \.isFault) }.map(\.time).max() ?? 0
