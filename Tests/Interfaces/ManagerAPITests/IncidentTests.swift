@@ -115,6 +115,18 @@ struct IncidentTests {
     await expect([], within: 300)
   }
 
+  @Test("a manager that starts while a first version awaits its command sees no outage")
+  mutating func firstVersionAwaitsCommand() async {
+    var stack = FakeManager.webStack("blog")
+    stack.services[0].template.ports = [Port(target: 80, published: 8_081)]
+    stack.services[0].updateCommands = UpdateCommands(before: ["migrate"])
+    manager.decide(.deploy(stack))
+    let service = await manager.view().state.services[ServiceName(stack: "blog", service: "web")]
+    #expect(service?.rollout?.phase == .updating)
+    let opened = await wait(seconds: 120)
+    #expect(!opened.contains("service_down"))
+  }
+
   @Test("a lost node's effects open no alert, but a later outage does")
   mutating func laterOutage() async {
     lose("b")

@@ -99,6 +99,8 @@ package struct AlertWatch: Sendable {
     guard let service = state.services[name], service.isUpdating, state.desiredTasks(of: service) > 0,
       !state.backups.isStoppedForRestore(stack: name.stack), state.storage.volumeStop(of: name) == nil
     else { return false }
+    // A first version has a rollout while it waits for a command, but no former task.
+    guard let rollout = service.rollout, rollout.from != rollout.to else { return false }
     return !service.replacement.stopsAll(of: state.desiredTasks(of: service))
   }
 
