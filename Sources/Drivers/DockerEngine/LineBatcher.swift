@@ -1,4 +1,3 @@
-internal import Support
 internal import Synchronization
 
 /// Gathers a log's lines into batches, which grow while their receiver is busy. So a followed line is passed on at once,
@@ -16,6 +15,8 @@ final class LineBatcher: Sendable {
   /// A batch of this size is offered to the receiver.
   private let minimumBytes: Int
   private let offers: AsyncStream<Void>.Continuation
+  /// Has an element after a batch was taken.
+  private let takings = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
   /// Guards the batch, which the reading task fills and the delivering task takes.
   private let batch = Mutex(Batch())
 
@@ -56,9 +57,8 @@ final class LineBatcher: Sendable {
       offers.yield()
     }
     guard bytes >= Self.maximumBytes else { return }
-    // The delivering task may only be waiting for a thread.
-    await Task.yield()
-    try await waitUntil(every: .milliseconds(5)) { batch.withLock { $0.bytes < Self.maximumBytes } }
+    for await _ in takings.stream where batch.withLock({ $0.bytes < Self.maximumBytes }) { return }
+    throw CancellationError()
   }
 
   private func fill(by read: @Sendable (LineBatcher) async throws -> Void) async -> (any Error)? {
@@ -75,7 +75,8 @@ final class LineBatcher: Sendable {
   }
 
   private func take() -> [LogLine] {
-    batch.withLock { batch in
+    defer { takings.continuation.yield() }
+    return batch.withLock { batch in
       let lines = batch.lines
       batch = Batch()
       return lines
