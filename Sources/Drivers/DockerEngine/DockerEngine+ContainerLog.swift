@@ -15,6 +15,11 @@ struct LogSpan {
 }
 
 extension DockerEngine {
+  /// The engine writes each line separately, and waking up for a few lines costs more than handling them. So a pause
+  /// follows a small read. It is too short for the engine to fill the socket, which takes about 200 lines.
+  private static let smallReadBytes = 16 << 10
+  private static let gatheringPause = Swift.Duration.microseconds(300)
+
   /// Reads one container's log from the engine.
   func read(
     _ container: ContainerDetails, _ span: LogSpan, to deliver: (LogLines.Line) async throws -> Void
@@ -31,6 +36,7 @@ extension DockerEngine {
         for message in messages {
           if let line = lines.line(after: message.bytes, on: message.stream) { try await deliver(line) }
         }
+        if chunk.readableBytes < Self.smallReadBytes { await pause(for: Self.gatheringPause) }
       }
       if let line = lines.line(after: splitter.finish(), on: .output) { try await deliver(line) }
       for line in lines.finish() { try await deliver(line) }

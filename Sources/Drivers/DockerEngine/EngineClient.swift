@@ -29,6 +29,8 @@ package final class EngineClient: Sendable {
     configuration.connectionPool.retryConnectionEstablishment = false
     // Streams of events and logs and waits for stopping containers hold a connection each.
     configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 512
+    // Despite its name, this is the client's only way to add a handler to its connections.
+    configuration.http1_1ConnectionDebugInitializer = { BodyJoiner.add(to: $0) }
     http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
   }
 
