@@ -202,7 +202,7 @@ public struct BackupList: Hashable, Codable, Sendable {
     public var passedDrill: Bool?
     /// True if a volume's files were rewritten while they were copied; missing otherwise. Only its label restores such a backup.
     public var unproven: Bool?
-    /// The latest time that a restore from this backup can name; `endedMilliseconds` if it can name none yet. Missing if
+    /// The latest time that a restore from this backup is known to reach; `endedMilliseconds` if there is none. Missing if
     /// the backup cannot be restored, or the WAL could not be listed.
     public var restorableUntilMilliseconds: Int64?
     /// About the time of the data that a restore without a time gets: when the last WAL file of the unbroken run after

@@ -88,7 +88,7 @@ struct ArchiveListingTests {
     #expect(!record.isReached(byReplayTo: LSN(0x400_0000), on: 1, history: history))
   }
 
-  @Test("a time can be named only once a later segment or the idle record proves it")
+  @Test("a time can be named only once the idle record proves it, whenever the segments were stored")
   func targets() throws {
     let backup = try backups((1, 1))
     func target(stored times: [Int64], idle: String = "") -> Int64? {
@@ -97,13 +97,12 @@ struct ArchiveListingTests {
       listing.idleRecord = IdleRecord(text: idle)
       return listing.reaches(of: backup)["1"]?.latestTarget
     }
-    // The last commit may be as old as the last segment but one.
-    #expect(target(stored: [15, 75]) == nil)
-    #expect(target(stored: [15, 75, 135]) == 65)
+    #expect(target(stored: [15, 75, 135]) == nil)
     #expect(target(stored: [15, 75, 135], idle: "1 0/4000000 137000") == 137)
-    #expect(target(stored: [15, 75, 135], idle: "1 0/3000000 100000") == 100)
-    // The segments that have waited for the repository arrive together.
-    #expect(target(stored: [15, 75, 900, 901, 902]) == 65)
+    // A backlog arrives slowly, long after its commits.
+    #expect(target(stored: [15, 900, 960, 1_020], idle: "1 0/2000100 70000") == 70)
+    // The record's WAL is not there.
+    #expect(target(stored: [15, 75, 135], idle: "1 0/4000100 137000") == nil)
   }
 
   @Test("a segment that was stored late does not extend the range")

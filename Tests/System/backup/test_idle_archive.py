@@ -140,3 +140,23 @@ def test_idle_without_primary(site):
     hidden.rename(file)
     backup(*IN_PLACE, "--on", "b", "--to", moment)
     check_notes(NAME, "zero", "one", "two")
+
+
+@backed_up(parameters=PARAMETERS)
+def test_busy_times_are_listed(site):
+    """The list follows a database that never idles, but not past the commits that wait behind a slow upload."""
+    backup("create")
+    wait_past_backups()
+    note("one")
+    moment = now()
+    within(120, "the list has a busy time as restorable", lambda: is_restorable(moment), interval=2)
+    (script,) = [word for word in servers.setting("a", "archive_command").split() if word.endswith("-archive")]
+    # A segment is closed every 5 s, so the backlog grows.
+    lab.run("exec", "a", "sh", "-c", f"cp {script} {script}.kept && sed -i '1i sleep 20' {script}")
+    ((last,),) = query("SELECT pg_walfile_name(pg_current_wal_lsn() + 5 * 16777216)")
+    within(60, "a backlog waits", lambda: query("SELECT pg_walfile_name(pg_current_wal_lsn())")[0][0] > last)
+    waiting = now()
+    throughout(60, "the list does not name the backlog's times", lambda: not is_restorable(waiting), interval=2)
+    lab.run("exec", "a", "mv", f"{script}.kept", script)
+    within(120, "the list catches up", lambda: is_restorable(waiting), interval=2)
+    check_restores("one", options=("--to", waiting))

@@ -97,9 +97,13 @@ actor ArchiveAudit {
   }
 
   private func recordIdleness() async {
-    guard let ledger, ledger.unconfirmed.isEmpty else { return }
+    guard let ledger else { return }
     var recorder = idleness
-    await recorder.renew(atSegment: ledger.next, of: ledger.history, with: pgBackRest)
+    if ledger.unconfirmed.isEmpty {
+      await recorder.renew(atSegment: ledger.next, of: ledger.history, with: pgBackRest)
+    }
+    await recorder.followSegments(
+      before: ledger.next, except: ledger.unconfirmed, of: ledger.history, with: pgBackRest)
     idleness = recorder
     guard recorder.failure != idleFailure else { return }
     publishedIdleFailure.withLock { [failure = recorder.failure] in $0 = failure }

@@ -8,7 +8,7 @@ package struct ArchiveListing: Hashable, Sendable {
     package var until: Int64?
     /// The file at which the WAL breaks off; nil if nothing follows.
     package var missing: String?
-    /// The latest time that a restore can name, in Unix seconds; nil if there is none after the backup.
+    /// The latest time that a restore is known to reach, in Unix seconds; nil if there is none after the backup.
     package var latestTarget: Int64?
 
     package init(until: Int64?, missing: String? = nil) {
@@ -16,11 +16,6 @@ package struct ArchiveListing: Hashable, Sendable {
       self.missing = missing
     }
   }
-
-  /// `IdleRecorder` stores its record within this time after a segment, unless a commit has followed the segment.
-  private static let recordingSeconds: Int64 = 30
-  /// A segment was closed at most this long before it was stored, unless it had to wait for the repository.
-  private static let uploadSeconds: Int64 = 10
 
   /// When each segment and history file was stored, in Unix seconds.
   private var stored: [String: Int64] = [:]
@@ -89,25 +84,11 @@ package struct ArchiveListing: Hashable, Sendable {
       let archived = bounds.min() ?? 0
       let idle = endOfIdleness(on: path, before: end) ?? 0
       var reach = Reach(until: max(backup.ended + 1, archived, idle), missing: later.isEmpty ? nil : missing)
-      let target = max(idle, timeBeforeCommit(in: first..<end, on: path, archivedUntil: archived) ?? 0)
-      if target > backup.ended + 1 { reach.latestTarget = target }
+      // Postgres reaches a target time only when it reads a later commit, and the time of an upload proves none.
+      if idle > backup.ended + 1 { reach.latestTarget = idle }
       result[backup.label] = reach
     }
     return result
-  }
-
-  /// A time that an archived commit follows, unless the idle record covers it.
-  ///
-  /// Postgres reaches a target time only when it reads a later commit, and the last segment's commits all precede its
-  /// upload. So the end of a segment counts only once the archive has gone on for long enough to have either.
-  private func timeBeforeCommit(in segments: Range<UInt64>, on path: RecoveryPath, archivedUntil end: Int64)
-    -> Int64?
-  {
-    for segment in segments.reversed() {
-      guard let time = stored[path.name(ofSegment: segment)] else { continue }
-      if time + Self.recordingSeconds <= end { return time - Self.uploadSeconds }
-    }
-    return nil
   }
 
   /// The time of the idle record, if the WAL reaches its position.

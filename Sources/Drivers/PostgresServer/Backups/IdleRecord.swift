@@ -29,6 +29,11 @@ package struct IdleRecord: Hashable, Sendable {
 
   var text: String { "\(timeline) \(position) \(milliseconds)\n" }
 
+  /// Whether it covers both more WAL and a later time.
+  func isLater(than other: IdleRecord) -> Bool {
+    position > other.position && milliseconds > other.milliseconds
+  }
+
   /// Whether a recovery has replayed all WAL up to the position.
   ///
   /// If the segment with a fork is missing, Postgres replays the replaced primary's segment of that number, and still

@@ -10,6 +10,7 @@ struct IdleRecorder: Sendable {
   /// An `archive_timeout` up to this leaves the commits to Postgres' archiver.
   private static let promisedDelay = Duration.seconds(60)
   private static let retryInterval = Duration.seconds(15)
+  private static let samplingInterval = Duration.seconds(30)
   /// `SizeOfXLogLongPHD`: a segment's first record begins after it.
   private static let headerBytes: UInt64 = 40
 
@@ -25,6 +26,9 @@ struct IdleRecorder: Sendable {
   private var scanned: LSN?
   /// The record that was stored last.
   private var stored: IdleRecord?
+  /// An earlier end of the WAL, which becomes the record once the repository has the segments up to it.
+  private var sample: IdleRecord?
+  private var sampleDueAt = ContinuousClock.now
   /// Why the repository has refused the last record. It ends when the repository accepts a record or a segment.
   private(set) var failure: FailureText?
 
@@ -89,6 +93,36 @@ struct IdleRecorder: Sendable {
       guard !Task.isCancelled else { return }
       failure = "\(error)"
       dueAt = min(dueAt, .now + Self.retryInterval)
+    }
+  }
+
+  /// Keeps the record moving while the primary is busy, and `renew` finds no moment at which the repository has all WAL.
+  ///
+  /// - Parameters:
+  ///   - number: the first segment that is not finished.
+  ///   - unconfirmed: the earlier files that the repository may lack.
+  mutating func followSegments(
+    before number: UInt64, except unconfirmed: [String], of history: RecoveryPath,
+    with pgBackRest: @Sendable () throws -> PgBackRest, isolation: isolated (any Actor)? = #isolation
+  ) async {
+    guard sampleDueAt <= .now else { return }
+    var archived: IdleRecord?
+    if let sample, sample.timeline == history.timeline, stored.map(sample.isLater) ?? true {
+      let last = (max(sample.position.rawValue, 1) - 1) / history.segmentBytes
+      let name = history.name(ofSegment: last)
+      guard last < number, unconfirmed.allSatisfy({ $0 > name }) else { return }
+      archived = sample
+    }
+    sampleDueAt = .now + Self.samplingInterval
+    sample = try? readPrimary()?.end
+    guard let archived, let end = sample, end.timeline == history.timeline else { return }
+    do {
+      let tool = try pgBackRest()
+      guard try await !hasForeignWAL(beside: end, of: history, with: tool) else { return }
+      try await store(archived, with: tool)
+      stored = archived
+    } catch {
+      // The next sample takes its place. The segments of a busy primary show a repository that fails.
     }
   }
 

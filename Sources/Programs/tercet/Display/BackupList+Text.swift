@@ -56,6 +56,9 @@ extension BackupList {
     return table.lines
   }
 
+  /// The proof of a time follows a busy database's WAL by up to this.
+  private static let usualLagMilliseconds: Int64 = 120_000
+
   private static func history(of backups: [Backup]) -> [String] {
     guard let first = backups.first else { return [] }
     let facts = [
@@ -63,7 +66,7 @@ extension BackupList {
       first.restoredFrom.map { "restored from \($0)" },
       first.own == true ? "this database's" : "not known as this database's",
     ]
-    var ranges: [(from: Int64, until: Int64, missing: String?)] = []
+    var ranges: [(from: Int64, until: Int64, archived: Int64, missing: String?)] = []
     var unusable: [String] = []
     for backup in backups {
       guard let until = backup.restorableUntilMilliseconds else {
@@ -72,22 +75,26 @@ extension BackupList {
         }
         continue
       }
+      let archived = backup.latestStateMilliseconds ?? until
       // Backups in one run of WAL end at the same file.
       if let last = ranges.last, last.missing == backup.missingSegment {
         if until > backup.endedMilliseconds { ranges[ranges.count - 1].until = max(last.until, until) }
+        ranges[ranges.count - 1].archived = max(last.archived, archived)
       } else {
-        ranges.append((backup.endedMilliseconds, until, backup.missingSegment))
+        ranges.append((backup.endedMilliseconds, until, archived, backup.missingSegment))
       }
     }
     var lines = ["", "History \(first.stanza) (\(facts.compactMap(\.self).joined(separator: ", ")))"]
     for (place, range) in ranges.enumerated() {
-      let times =
-        range.until > range.from ? "\(time(range.from)) to \(time(range.until))" : "only without --to"
+      var times = range.until > range.from ? "\(time(range.from)) to \(time(range.until))" : "without --to"
+      if range.archived - range.until > usualLagMilliseconds {
+        times += ", and perhaps from \(time(range.until)) to \(time(range.archived))"
+      }
       lines.append("  restorable  \(times)")
       let next = ranges.dropFirst(place + 1).first.map { time($0.from) }
       guard next != nil || range.missing != nil else { continue }
       lines.append(
-        "  gap         \(time(range.until)) to \(next ?? "the next backup")"
+        "  gap         \(time(range.archived)) to \(next ?? "the next backup")"
           + (range.missing.map { ": the WAL file \($0) is missing" } ?? ""))
     }
     return lines + unusable
