@@ -9,6 +9,8 @@ struct StackRecord: Hashable, Sendable {
     var isPattern = false
     /// The stack declared a driver or `driver_opts` for it.
     var hasDriver = false
+    /// An admin has deleted it since. A node may have missed that, so it counts for as long as the record stays.
+    var isDeleted = false
 
     /// Whether the two may be the same volume. A pattern without the prefix of the other volume's stack, such
     /// as `{{.Node.ID}}_cache`, would match every name of every stack, so it matches only other patterns.
@@ -32,9 +34,14 @@ struct StackRecord: Hashable, Sendable {
   var removedSince: Index?
 
   mutating func add(_ used: [Volume]) {
+    let kept = Set(used)
+    for (place, volume) in volumes.enumerated() where volume.isDeleted {
+      var revived = volume
+      revived.isDeleted = false
+      if kept.contains(revived) { volumes[place] = revived }
+    }
     var known = Set(volumes)
     volumes += used.filter { known.insert($0).inserted }
-    let kept = Set(used)
     var surplus = volumes.count - Self.maximumVolumes
     volumes.removeAll { volume in
       guard surplus > 0, !volume.hasDriver, !kept.contains(volume) else { return false }
@@ -43,9 +50,16 @@ struct StackRecord: Hashable, Sendable {
     }
   }
 
+  /// A pattern stays as it is, because it stands for other volumes too.
+  mutating func markDeleted(_ name: String) {
+    for (place, volume) in volumes.enumerated() where volume.name == name && !volume.isPattern {
+      volumes[place].isDeleted = true
+    }
+  }
+
   /// Whether the record withholds a volume from the deployers of these stacks, or names one that may lead to the host.
   func restricts(_ stacks: Set<String>) -> Bool {
-    volumes.contains { $0.hasDriver || !stacks.isDisjoint(with: $0.name.possibleStacks) }
+    volumes.contains { !$0.isDeleted && ($0.hasDriver || !stacks.isDisjoint(with: $0.name.possibleStacks)) }
   }
 }
 
@@ -91,6 +105,8 @@ extension State {
   mutating func forgetRemovedStacks(after intent: Intent) {
     switch intent {
     case .deploy, .edit, .remove: break
+    case .volume(.forget(let name)):
+      for stack in stacks(thatMounted: name) { stackRecords.update(stack) { $0.markDeleted(name) } }
     default: return
     }
     let deployed = Set(stacks)
@@ -180,5 +196,6 @@ extension StackRecord.Volume: WireRecord {
     coder.field(1, &name)
     coder.field(2, &isPattern)
     coder.field(3, &hasDriver)
+    coder.field(4, &isDeleted)
   }
 }

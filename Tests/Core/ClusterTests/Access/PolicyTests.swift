@@ -162,6 +162,25 @@ struct PolicyTests {
     #expect(before.isSuperset(of: ["live", "shop_old", "host", "shop_keys"]))
   }
 
+  @Test("a deleted volume keeps no old record, unless its stack has mounted it again")
+  func deletedVolumes() {
+    var replica = Replica(withRolesAt: .current)
+    let stacks = ["host", "shop_again", "shop_old"]
+    for stack in stacks {
+      let name = "\(stack)_data"
+      replica.accept(volume(name, of: stack, options: stack == "host" ? bind : []), .remove(stack: stack))
+      replica.accept(.volume(.forget(source: name)))
+    }
+    #expect(replica.refusal(of: volume("shop_old_data")) != "")
+    replica.accept(volume("shop_again_data", of: "shop_again"), .remove(stack: "shop_again"))
+    var state = replica.state
+    for number in 0..<StackRecord.maximumRemoved { state.stackRecords["preview_\(number)"] = StackRecord() }
+    let proposal = Proposal(request: nil, origin: "", wallClockMilliseconds: 1_000, intent: deploy("blog"))
+    let (_, violated) = state.applyAndCheck(proposal, at: state.appliedIndex + 1)
+    #expect(violated == [])
+    #expect(stacks.filter(state.stackRecords.has) == ["shop_again"])
+  }
+
   @Test("a right and a wrong guess of another stack's secret get the same answer")
   func guess() {
     let answers = ["1", "2"].map { text in
