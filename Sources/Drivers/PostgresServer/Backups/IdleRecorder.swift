@@ -28,6 +28,7 @@ struct IdleRecorder: Sendable {
   private var stored: IdleRecord?
   /// An earlier end of the WAL, which becomes the record once the repository has the segments up to it.
   private var sample: IdleRecord?
+  /// Each record that `renew` stores puts this off, so a quiet server is not asked twice.
   private var sampleDueAt = ContinuousClock.now
   /// Why the repository has refused the last record. It ends when the repository accepts a record or a segment.
   private(set) var failure: FailureText?
@@ -79,6 +80,7 @@ struct IdleRecorder: Sendable {
         record.position = start
         try await store(record, with: tool)
         stored = record
+        sampleDueAt = dueAt
       } else if end.position.rawValue - start.rawValue > OpenSegment.largestBytes {
         _ = try session.connectToPrimary()?.connection.query("SELECT pg_switch_wal()", within: .seconds(30))
         commitsDueAt = dueAt
@@ -86,6 +88,7 @@ struct IdleRecorder: Sendable {
         try await storeOpenSegment(upTo: end.position, of: history, with: tool)
         try await store(end, with: tool)
         stored = end
+        sampleDueAt = dueAt
         commitsDueAt = dueAt
       }
       failure = nil
