@@ -5,7 +5,7 @@ public import Raft
 public indirect enum Action: Hashable, Sendable {
   case runTask(TaskLaunch)
   /// Runs the health check of a starting container once, as the engine would. It is done if the check passes, and does not
-  /// end while the check's command runs.
+  /// end while the check's command runs. See also `ActionResult.failedCheck`.
   case checkTask(TaskID, containerName: String)
   /// Waits until the load balancer has no open requests to a task that it no longer routes to, or until the
   /// timeout.
@@ -123,4 +123,7 @@ public enum ActionResult: Hashable, Sendable {
   case failed(FailureText)
   /// Nothing was done, because the node lacks the image. That is not a failure.
   case lacksImage
+
+  /// The command of a `checkTask` has failed or timed out. Any other failure says nothing about the container.
+  public static let failedCheck = ActionResult.failed("the health check fails")
 }

@@ -105,7 +105,6 @@ extension TaskReport: WireRecord {
     coder.field(37, &awaitsPorts)
     coder.field(38, &missingPorts)
     coder.field(39, &awaitsOwnCheck)
-    coder.field(40, &failsOwnCheck)
     coder.skipUnknownFields()
   }
 }

@@ -113,7 +113,7 @@ struct Attempts: Sendable {
     // The result of a superseded action says nothing about its successor.
     guard newest[target] == number else { return (action, nil) }
     newest[target] = nil
-    // A failed early check is not an error, and `EarlyCheckPace` decides about the next one.
+    // A failed early check is not an error, and `EarlyCheckSeries` decides about the next one.
     if case .checkTask = action { return (action, nil) }
     let known = diagnostics[target]
     switch result {

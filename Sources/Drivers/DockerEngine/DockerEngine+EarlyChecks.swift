@@ -16,8 +16,7 @@ extension DockerEngine {
       guard await !isRunning(arguments, in: container, what: what) else {
         return .failed("another run of the check has not ended")
       }
-      let code = try await runCheck(ExecCommand(arguments), in: container, what: what)
-      guard code == 0 else { return .failed("the check ended with code \(code)") }
+      guard try await passes(ExecCommand(arguments), in: container, what: what) else { return .failedCheck }
       await archive?.markEarlyPass(of: task)
       return .done
     } catch {
@@ -35,19 +34,21 @@ extension DockerEngine {
     return false
   }
 
-  /// - Returns: the check's exit code.
-  private func runCheck(_ command: ExecCommand, in container: ContainerDetails, what: String) async throws
-    -> Int
+  /// Returns whether the check ends with code 0 within its timeout.
+  private func passes(_ command: ExecCommand, in container: ContainerDetails, what: String) async throws
+    -> Bool
   {
     let id = try await createExec(command, in: container.id, what: what)
     let limit = (container.config.healthcheck ?? .init()).timeLimit
     do {
-      return try await withDeadline(limit, what: what) {
+      let code = try await withDeadline(limit, what: what) {
         try await self.runExec(id, of: command, what: what, started: { _ in }, output: { _, _ in })
       }
+      return code == 0
     } catch {
       try await endCheck(id, in: container.id, what: what)
-      throw error
+      guard let error = error as? DockerError, case .timedOut = error else { throw error }
+      return false
     }
   }
 

@@ -32,6 +32,7 @@ extension DockerEngine {
     }
     if observation.health == .starting, details.config.checkCommand != nil {
       observation.earlyCheck = .pending
+      observation.checkRules = (details.config.healthcheck ?? .init()).rules
       if let check = details.state.health?.checks?.last, check.exitCode != 0 {
         observation.failedCheckMilliseconds = check.start.flatMap { Timestamp.milliseconds($0) } ?? 0
       }

@@ -224,12 +224,22 @@ package struct ContainerDetails: Decodable, Sendable {
     var timeout: Int64?
     var retries: Int64?
     var test: [String]?
+    var startPeriod: Int64?
 
     enum CodingKeys: String, CodingKey {
+      case startPeriod = "StartPeriod"
       case test = "Test"
       case interval = "Interval"
       case timeout = "Timeout"
       case retries = "Retries"
+    }
+
+    var rules: ContainerObservation.CheckRules {
+      var rules = ContainerObservation.CheckRules()
+      if let interval, interval > 0 { rules.interval = Duration(nanoseconds: interval) }
+      if let retries, retries > 0 { rules.retries = Int(retries) }
+      if let startPeriod, startPeriod > 0 { rules.startPeriod = Duration(nanoseconds: startPeriod) }
+      return rules
     }
 
     /// The limit of one check. It is at most a day, so that an image's absurd value cannot overflow.

@@ -14,8 +14,8 @@ struct Scene {
   var onceHealthy: Set<TaskID> = []
   /// The unhealthy tasks that show no progress. Looked up only.
   var hung: Set<TaskID> = []
-  /// The tasks that have passed only an early check, with whether their own check has failed since. Looked up only.
-  var earlyPasses: [TaskID: ContainerObservation.EarlyCheck] = [:]
+  /// The tasks that have passed only an early check. Looked up only.
+  var earlyPasses: Set<TaskID> = []
   /// Whether the programs accept connections once they have started.
   var programsListen = true
   /// See `Report.memoryLimitBytes`; for every node.
@@ -198,8 +198,7 @@ struct Scene {
       var seen = TaskReport(task: task.id, name: task.containerName, phase: phase)
       seen.wasHealthy = phase == .unhealthy && onceHealthy.contains(task.id)
       seen.identity = task.identity
-      seen.awaitsOwnCheck = earlyPasses[task.id] != nil
-      seen.failsOwnCheck = earlyPasses[task.id] == .contradicted
+      seen.awaitsOwnCheck = earlyPasses.contains(task.id)
       seen.isHung = seen.wasHealthy && hung.contains(task.id)
       seen.listensOnPort = programsListen && [.healthy, .serving, .unhealthy].contains(phase)
       if onLoopback.contains(task.id) {

@@ -347,11 +347,11 @@ extension UpdateWaitTests {
     #expect(running == "db=1")
     for task in scene.state.tasks.keys {
       scene.phases[task] = .serving
-      scene.earlyPasses[task] = .passed
+      scene.earlyPasses.insert(task)
     }
     pass()
     #expect(running == "db=1", "an early check does not count")
-    scene.earlyPasses = [:]
+    scene.earlyPasses = []
     pass()
     #expect(running == "db=1 migrate=1")
   }

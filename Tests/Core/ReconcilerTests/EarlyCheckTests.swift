@@ -25,11 +25,13 @@ struct EarlyCheckTests {
     try #require(outcome == .accepted, "\(intent.summary): \(outcome)")
   }
 
-  private mutating func start(level: FeatureLevel = .current) throws {
+  private mutating func start(level: FeatureLevel = .current, isUpdate: Bool = false) throws {
     try commit(.raise(level))
     try commit(.register(Self.blankReport.description))
-    let service = Service(name: "web", template: TaskTemplate(image: "web:1"), mode: .replicated(1))
-    try commit(.deploy(Stack(name: "shop", services: [service])))
+    for image in isUpdate ? ["web:1", "web:2"] : ["web:1"] {
+      let service = Service(name: "web", template: TaskTemplate(image: image), mode: .replicated(1))
+      try commit(.deploy(Stack(name: "shop", services: [service])))
+    }
     let assignment = Assignment(service: Self.web, slot: 1, node: "a", revision: state.appliedIndex)
     try commit(.assign(remove: [], add: [assignment]))
     let task = try #require(state.tasks(on: "a").first)
@@ -57,6 +59,15 @@ struct EarlyCheckTests {
     return nil
   }
 
+  /// Runs a check 2 s later, which is the tolerance, and returns the task's phase after it.
+  private mutating func phase(after result: ActionResult) throws -> TaskReport.Phase {
+    let started = check(afterMilliseconds: 2_000)
+    let id = try #require(started)
+    _ = reconciler.finish(id, result, at: now)
+    _ = actions()
+    return report().tasks[0].phase
+  }
+
   private mutating func report() -> Report {
     var report = Self.blankReport
     reconciler.fill(&report, state)
@@ -71,7 +82,7 @@ struct EarlyCheckTests {
     let started = check()
     let first = try #require(started)
     #expect(check(afterMilliseconds: took) == nil)
-    let ending = reconciler.finish(first, .failed("the check ended with code 1"), at: now)
+    let ending = reconciler.finish(first, .failedCheck, at: now)
     #expect(ending.event == nil)
     #expect(check(afterMilliseconds: pause - 1) == nil)
     #expect(reconciler.nextPass == now + .milliseconds(1))
@@ -92,15 +103,46 @@ struct EarlyCheckTests {
     see { _ in }
     #expect(check(afterMilliseconds: 10_000) == nil)
     var task = report().tasks[0]
-    #expect(task.phase == .serving && task.awaitsOwnCheck && !task.failsOwnCheck)
+    #expect(task.phase == .serving && task.awaitsOwnCheck)
 
     see { $0.failedCheckMilliseconds = 2_000 }
     task = report().tasks[0]
-    #expect(task.phase == .serving && task.failsOwnCheck)
+    #expect(task.phase == .starting && task.awaitsOwnCheck)
 
     see { $0.health = .healthy }
     task = report().tasks[0]
-    #expect(task.phase == .serving && !task.awaitsOwnCheck && !task.failsOwnCheck)
+    #expect(task.phase == .serving && !task.awaitsOwnCheck)
+  }
+
+  @Test("an update's task is checked on, and is unhealthy after failing for twice the tolerance")
+  mutating func watch() throws {
+    try start(isUpdate: true)
+    let steps: [(ActionResult, TaskReport.Phase)] = [
+      (.done, .serving), (.failed("the engine does not answer"), .serving), (.failedCheck, .starting),
+      (.failedCheck, .starting), (.done, .serving), (.failedCheck, .starting), (.failedCheck, .starting),
+      (.failedCheck, .unhealthy),
+    ]
+    for (result, expected) in steps {
+      let found = try phase(after: result)
+      #expect(found == expected)
+    }
+    #expect(report().tasks[0].awaitsOwnCheck)
+  }
+
+  @Test(
+    "failures after a pass respect `retries` and `start_period`",
+    arguments: [(6, 0, 6), (3, 8, 6), (1, 0, 3)])
+  mutating func rules(retries: Int, startSeconds: Int, failures: Int) throws {
+    try start(isUpdate: true)
+    see {
+      $0.checkRules.retries = retries
+      $0.checkRules.startPeriod = .seconds(startSeconds)
+    }
+    _ = try phase(after: .done)
+    for count in 1...failures {
+      let found = try phase(after: .failedCheck)
+      #expect(found == (count < failures ? .starting : .unhealthy))
+    }
   }
 
   @Test("a restarted process keeps the driver's pass, and a task that then turns unhealthy may be busy")

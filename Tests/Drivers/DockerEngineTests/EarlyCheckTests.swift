@@ -26,12 +26,13 @@ extension RealContainers {
           template.healthcheck = Healthcheck(test: form + [line], interval: .seconds(600), retries: 1)
         }
         #expect(await lab.engine.perform(runTask: launch) == .done)
-        #expect(await check(launch, in: lab) == .failed("the check ended with code 1"))
+        #expect(await check(launch, in: lab) == .failedCheck)
         try Data().write(to: URL(filePath: "\(directory)/ok"))
         #expect(await check(launch, in: lab) == .done)
         try await lab.watching { sightings in
           let seen = try await sightings.wait(for: launch, "it is inspected") { $0.earlyCheck == .pending }
           #expect(seen.health == .starting && seen.failedCheckMilliseconds == 0)
+          #expect(seen.checkRules.interval == .seconds(600) && seen.checkRules.retries == 1)
         }
       }
     }
@@ -44,7 +45,7 @@ extension RealContainers {
             test: ["CMD-SHELL", "sleep 2"], interval: .seconds(600), timeout: .milliseconds(500))
         }
         #expect(await lab.engine.perform(runTask: launch) == .done)
-        #expect(await check(launch, in: lab) != .done)
+        #expect(await check(launch, in: lab) == .failedCheck)
       }
     }
 

@@ -22,8 +22,19 @@ public struct ContainerObservation: Hashable, Sendable {
     case pending
     /// The driver remembers that across restarts of `tercetd`.
     case passed
-    /// The engine's own check has failed since the pass. The reconciler derives that; no driver reports it.
+    /// A check has failed since the last pass. The reconciler derives that; no driver reports it.
     case contradicted
+    /// So many checks have failed since the last pass that its update fails. The reconciler derives that too.
+    case refuted
+  }
+
+  /// The settings of a health check, which may be the image's. The defaults are Docker's.
+  public struct CheckRules: Hashable, Sendable {
+    public var interval = Duration.seconds(30)
+    public var retries = 3
+    public var startPeriod = Duration.zero
+
+    public init() {}
   }
 
   /// From the container's labels, like `identity`.
@@ -37,6 +48,8 @@ public struct ContainerObservation: Hashable, Sendable {
   /// It is unhealthy, and has passed its check before. The driver remembers that across restarts of `tercetd`.
   public var wasHealthy = false
   public var earlyCheck = EarlyCheck.unavailable
+  /// The driver need not tell them unless the container is starting.
+  public var checkRules = CheckRules()
   /// When the engine began the last failed check of the starting container, like `startedMilliseconds`; 0 if none has failed.
   public var failedCheckMilliseconds: Int64 = 0
   /// Where the node reaches its ports; nil before it runs.
@@ -69,9 +82,9 @@ public struct ContainerObservation: Hashable, Sendable {
 
   public var hasExited: Bool { if case .exited = condition { true } else { false } }
 
-  /// It runs and has passed an early check, and the engine has no verdict yet.
+  /// It runs and has passed an early check, and the engine has no verdict yet. A later check may have failed.
   public var hasPassedEarly: Bool {
-    condition == .running && health == .starting && (earlyCheck == .passed || earlyCheck == .contradicted)
+    condition == .running && health == .starting && earlyCheck != .unavailable && earlyCheck != .pending
   }
 }
 
@@ -164,10 +177,9 @@ public struct TaskReport: Hashable, Sendable {
   public var awaitsPorts = false
   /// The ports of `awaitsPorts`, as far as their numbers are known.
   public var missingPorts: [Int] = []
-  /// It has passed only an early check, and never the engine's own. It may be unhealthy by now.
+  /// It has passed only an early check, and never the engine's own. If a check has failed since, it is `starting`
+  /// again, or `unhealthy`.
   public var awaitsOwnCheck = false
-  /// It awaits its own check, which has failed since the early pass. Its `retries` are not used up yet.
-  public var failsOwnCheck = false
 
   public init(task: TaskID, name: String, phase: Phase) {
     self.task = task

@@ -144,7 +144,10 @@ extension ServicePlan {
       place.isOutdated && contribution(of: place) == .serves
         && (policy.order == .startFirst || !input.hasOrphan(of: name, slot: place.slot, on: place.node))
     }
-    for place in prepared(candidates, besides: missing + idle, atMost: limit - inProgress, &pass) {
+    var batch = limit - inProgress
+    // With `start-first`, the last task's successor may start: see `isKeptInReserve`.
+    if policy.order == .stopFirst, restsOnEarlyPasses { batch = min(batch, serving - 1) }
+    for place in prepared(candidates, besides: missing + idle, atMost: batch, &pass) {
       guard replace(place, &pass) else { return }
     }
   }

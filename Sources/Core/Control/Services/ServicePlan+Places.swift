@@ -125,6 +125,7 @@ extension ServicePlan {
     switch newest.standing {
     case _ where serves:
       for old in older where !staysForVisitors(old) && mayStop(old, successor: .works, &timers, &pass) {
+        if isKeptInReserve(old) { continue }
         if !awaitsReturn(of: old, replacedBy: newest, &timers, &pass) { drop(old.task) }
       }
     case .good,

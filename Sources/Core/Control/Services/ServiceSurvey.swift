@@ -58,8 +58,6 @@ struct Place {
     let listensOnPort: Bool
     /// See `TaskReport.awaitsOwnCheck`.
     let awaitsOwnCheck: Bool
-    /// See `TaskReport.failsOwnCheck`.
-    let failsOwnCheck: Bool
 
     /// - Parameter isOnTrial: the service's rollout is unfinished, so an early pass does not show that a version works.
     init(
@@ -76,7 +74,6 @@ struct Place {
       mayRecover = phase == .unhealthy && standing.isFailed && hasWorked
       isHung = mayRecover && facts?.isHung ?? false
       listensOnPort = facts?.listensOnPort ?? false
-      failsOwnCheck = facts?.failsOwnCheck ?? false
     }
   }
 

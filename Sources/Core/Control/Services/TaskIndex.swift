@@ -9,7 +9,6 @@ final class TaskIndex: Sendable {
     let isHung: Bool
     let listensOnPort: Bool
     let awaitsOwnCheck: Bool
-    let failsOwnCheck: Bool
   }
 
   static let empty = TaskIndex(.empty, reported: SortedMap(), engineless: [])
@@ -34,8 +33,7 @@ final class TaskIndex: Sendable {
           guard tasks[position].node == node else { continue }
           facts[position] = Facts(
             phase: seen.phase, wasHealthy: seen.wasHealthy, isHung: seen.isHung,
-            listensOnPort: seen.mayListen, awaitsOwnCheck: seen.awaitsOwnCheck,
-            failsOwnCheck: seen.failsOwnCheck)
+            listensOnPort: seen.mayListen, awaitsOwnCheck: seen.awaitsOwnCheck)
         } else if !seen.phase.hasEnded {
           orphans.append((node, seen))
         }

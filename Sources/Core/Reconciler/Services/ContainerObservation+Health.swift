@@ -3,7 +3,8 @@ import Timing
 
 extension ContainerObservation {
   var isHealthy: Bool {
-    condition == .running && (health == .healthy || health == .unchecked) || hasPassedEarly
+    condition == .running && (health == .healthy || health == .unchecked)
+      || hasPassedEarly && earlyCheck == .passed
   }
 
   /// Whether it fails a check that it has passed before. It is then either busy or hung.
@@ -12,7 +13,10 @@ extension ContainerObservation {
   }
 
   /// It has had traffic since its early pass, so a spike may be the cause.
-  var hasFailedAfterEarlyPass: Bool { condition == .running && health == .unhealthy && earlyCheck == .passed }
+  var hasFailedAfterEarlyPass: Bool {
+    if hasPassedEarly { return earlyCheck != .passed }
+    return condition == .running && health == .unhealthy && earlyCheck == .passed
+  }
 
   /// Whether it has also shown no progress for as long as its check takes to fail. A container whose progress the driver
   /// cannot see counts as busy.

@@ -9,7 +9,7 @@ struct LocalTask: Hashable, Sendable {
   var gracePeriod = Duration.seconds(10)
   var ports = PortWatch()
   /// Nil until its first early check.
-  var earlyChecks: EarlyCheckPace?
+  var earlyChecks: EarlyCheckSeries?
   /// For a task that starts once: the last observation of its container after that start.
   var job: StartedJob?
   /// The container failed its health check when the log removed its task.

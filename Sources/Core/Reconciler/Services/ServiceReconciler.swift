@@ -167,7 +167,7 @@ extension ServiceReconciler: ResourceReconciler {
   }
 
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
-    if case .checkTask(let task, _) = action { return didCheck(task, hasPassed: result == .done, at: now) }
+    if case .checkTask(let task, _) = action { return didCheck(task, result, at: now) }
     if case .fetchImage(let image) = action { return didFetch(image, result, at: now) }
     if case .runTask(let launch) = action, result == .lacksImage { return awaitImage(of: launch, at: now) }
     noteFault(of: action, result, at: now)

@@ -34,7 +34,6 @@ struct TaskReporter: Equatable, Sendable {
   private func addHealth(of container: ContainerObservation, _ record: LocalTask, to report: inout TaskReport)
   {
     report.awaitsOwnCheck = container.hasPassedEarly || container.hasFailedAfterEarlyPass
-    report.failsOwnCheck = container.hasPassedEarly && container.earlyCheck == .contradicted
     guard container.mayRecover, report.phase == .unhealthy else { return }
     report.wasHealthy = true
     report.isLastResort = !record.stage.isAvoided
@@ -83,7 +82,8 @@ struct TaskReporter: Equatable, Sendable {
       let why = outOfMemory ? "out of memory" : message.isEmpty ? "ended with code \(code)" : message
       return .ended(succeeded: code == 0 && !outOfMemory, message: why)
     case .running:
-      guard container.isHealthy else { return container.health == .unhealthy ? .unhealthy : .starting }
+      if container.health == .unhealthy || container.earlyCheck == .refuted { return .unhealthy }
+      guard container.isHealthy else { return .starting }
       let lacksPort = !record.ports.unreachable.isEmpty || awaitedPorts.has(own.id)
       return isServing(own, record.ports) && !lacksPort ? .serving : .healthy
     }

@@ -27,8 +27,9 @@ extension ViewReader {
     {
       status.rollout?.reason = disclose(reason, ofStack: name.stack)
     }
+    // One task of the former version may be kept in reserve.
     if service.rollout?.phase == .updating, status.rollout?.reason == nil,
-      tasks.allSatisfy({ $0.revision == service.revision }),
+      tasks.count(where: { $0.revision != service.revision }) <= 1,
       tasks.contains(where: { report(of: $0.id)?.awaitsOwnCheck ?? false })
     {
       status.rollout?.reason = "it stays under watch until each new task has passed a regular health check"

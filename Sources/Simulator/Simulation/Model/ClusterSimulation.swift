@@ -343,10 +343,10 @@ public struct ClusterSimulation: Sendable {
     case .health(let index, let task, .healthy) where awaitsStartLock(task, on: index):
       schedule(.health(machine: index, task, .healthy), after: Self.lockRetry)
     case .health(let index, let task, .starting):
-      machines[index].containers.failCheck(of: task, at: time)
+      breakAfterStart(task, on: index)
       changed(index)
     case .health(let index, let task, let health):
-      noteVerdict(health, of: task, on: index)
+      noteVerdict(of: task, on: index)
       machines[index].containers.setHealth(health, of: task, at: time)
       if health == .healthy, machines[index].containers.runs(task) { operations.healthy.insert(task) }
       changed(index)

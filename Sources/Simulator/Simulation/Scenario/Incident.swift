@@ -198,7 +198,7 @@ public enum ImageNature: String, Hashable, Sendable, CaseIterable {
   case missing
   /// It passes an early check within a second, and Docker's own check after 12 s.
   case lateCheck = "late-check"
-  /// It passes an early check within a second, and then fails Docker's own checks. It is unhealthy after 12 s.
+  /// It passes an early check within a second, and fails all checks after 3 s. Docker calls it unhealthy after 20 s.
   case falseStart = "false-start"
 
   /// Whether it is ready before Docker's first check. The model gives the other natures no early checks.

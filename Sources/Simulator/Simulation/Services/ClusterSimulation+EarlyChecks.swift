@@ -11,21 +11,27 @@ extension ClusterSimulation {
     let now = now
     guard !awaitsStartLock(task, on: index),
       machines[index].containers.checkEarly(task, holdsUpdate: holdsUpdate, at: now)
-    else { return .failed("the check fails") }
+    else { return .failedCheck }
     operations.healthy.insert(task)
     return engine.isHalfDone ? .failed("the connection to the engine broke") : .done
   }
 
-  /// Docker is about to give its first verdict on a container. An update must not have completed on its early pass.
-  mutating func noteVerdict(_ health: ContainerObservation.Health, of task: TaskID, on index: Int) {
-    let engine = machines[index].containers
-    guard let container = engine.running.first(where: { $0.task == task && $0.hasPassedEarly }) else {
-      return
-    }
-    if health == .unhealthy {
+  /// The program of a `falseStart` stops working, and Docker's own check fails with retries left.
+  mutating func breakAfterStart(_ task: TaskID, on index: Int) {
+    if machines[index].containers.running.contains(where: { $0.task == task && $0.hasPassedEarly }) {
       // A task that served is lost, as in a crash.
       disturbedAt = max(disturbedAt, now)
       excuse([.services, .capacity], .destructiveFault)
+    }
+    let now = now
+    machines[index].containers.failCheck(of: task, at: now)
+  }
+
+  /// Docker is about to give its first verdict on a container. An update must not have completed on its early pass.
+  mutating func noteVerdict(of task: TaskID, on index: Int) {
+    let engine = machines[index].containers
+    guard let container = engine.running.first(where: { $0.task == task && $0.hasPassedEarly }) else {
+      return
     }
     // An update does not wait for a task on a lost or drained node.
     guard container.isOfWeb, let application = engine.applications[task], application.holdsUpdate,

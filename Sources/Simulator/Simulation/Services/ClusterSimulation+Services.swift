@@ -181,8 +181,7 @@ extension ClusterSimulation {
       machines[index].contained[launch.task.containerName] = CacheModel(canFlush: !hasPurger)
     }
     if nature == .falseStart {
-      let firstCheck = ContainerModel.lateVerdictTime.divided(by: 4)
-      schedule(.health(machine: index, launch.task.id, .starting), after: firstCheck)
+      schedule(.health(machine: index, launch.task.id, .starting), after: ContainerModel.falseStartTime)
     }
     schedule(.health(machine: index, launch.task.id, started.health), after: started.healthAfter)
   }

@@ -10,9 +10,10 @@ public struct ContainerModel: Sendable {
   var isDown = false
   var extraTime = Duration.zero
   static let usualStartTime = Duration.milliseconds(300)
-  /// The times of an image that `passesEarly`: its program is up, and Docker has a verdict.
+  /// The program of an image that `passesEarly` is up after this time.
   private static let earlyStartTime = Duration.milliseconds(500)
-  static let lateVerdictTime = Duration.seconds(12)
+  /// The program of a `falseStart` stops working after this time.
+  static let falseStartTime = Duration.seconds(3)
   /// A new container passes its health check after this time at the earliest.
   var startTime = Duration.zero
   private(set) var applications = SmallMap<TaskID, ApplicationModel>()
@@ -86,8 +87,8 @@ public struct ContainerModel: Sendable {
       case .healthy, .loopback: Started(healthAfter: Self.usualStartTime, health: .healthy)
       case .slow: Started(healthAfter: .seconds(8), health: .healthy)
       case .neverHealthy: Started(healthAfter: .seconds(3), health: .unhealthy)
-      case .lateCheck: Started(healthAfter: Self.lateVerdictTime, health: .healthy)
-      case .falseStart: Started(healthAfter: Self.lateVerdictTime, health: .unhealthy)
+      case .lateCheck: Started(healthAfter: .seconds(12), health: .healthy)
+      case .falseStart: Started(healthAfter: .seconds(20), health: .unhealthy)
       case .broken, .missing: nil
       }
     guard let usual, usual.healthAfter < startTime else { return usual }
@@ -204,15 +205,17 @@ public struct ContainerModel: Sendable {
   mutating func checkEarly(_ task: TaskID, holdsUpdate: Bool, at now: Instant) -> Bool {
     guard let place = startingPlace(of: task), let from = applications[task]?.passesEarlyFrom, from <= now
     else { return false }
+    guard running[place].earlyCheck != .passed else { return true }
     running[place].earlyCheck = .passed
     applications[task]?.passedEarlyAt = now
     applications[task]?.holdsUpdate = holdsUpdate
     return true
   }
 
-  /// Docker's own check fails, and has retries left.
+  /// All checks fail from now on, beginning with one of Docker's own that has retries left.
   mutating func failCheck(of task: TaskID, at now: Instant) {
     guard let place = startingPlace(of: task) else { return }
+    applications[task]?.passesEarlyFrom = nil
     running[place].failedCheckMilliseconds = now.nanoseconds / 1_000_000
   }
 
@@ -386,7 +389,8 @@ extension ContainerObservation {
   var isRunning: Bool { if case .running = condition { true } else { false } }
   /// Whether it works, which takes more than Docker's health check.
   var isHealthy: Bool {
-    isRunning && (health == .healthy || health == .unchecked || hasPassedEarly) && !isOnLoopback
+    let passesEarly = hasPassedEarly && failedCheckMilliseconds == 0
+    return isRunning && (health == .healthy || health == .unchecked || passesEarly) && !isOnLoopback
   }
   var isOnLoopback: Bool { listeners?.first?.address == .loopback }
 }

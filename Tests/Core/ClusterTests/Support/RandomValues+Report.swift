@@ -73,7 +73,6 @@ extension RandomValues {
     report.awaitsPorts = bool()
     report.missingPorts = list { $0.below(65_536) }
     report.awaitsOwnCheck = bool()
-    report.failsOwnCheck = bool()
     report.identity = optional {
       TaskIdentity(service: $0.serviceName(), slot: $0.int(), revision: $0.uint())
     }
