@@ -9,10 +9,12 @@ struct SecretMountReader {
   /// Sorted by target; nil if there are none.
   func read(_ service: Record, beside volumes: [Mount]) -> [SecretMount]? {
     var mounts: [SecretMount] = []
+    var seen: Set<SecretMount> = []
+    var targets = Set(volumes.map(\.target))
     for kind in [SecretID.Kind.secret, .config] {
       for item in service[kind.rawValue + "s"]?.list() ?? [] {
-        guard let mount = read(item, kind: kind), !mounts.contains(mount) else { continue }
-        if (mounts.map(\.target) + volumes.map(\.target)).contains(mount.target) {
+        guard let mount = read(item, kind: kind), seen.insert(mount).inserted else { continue }
+        if !targets.insert(mount.target).inserted {
           item.error("`\(mount.target)` is the target of another mount", remedy: "give it another `target`")
         }
         mounts.append(mount)

@@ -5,26 +5,30 @@ import YAMLReader
 /// names, so each gets its key when it is first used.
 final class Declarations {
   /// The keys of one top-level section.
-  private struct Section<Item: Equatable> {
+  private struct Section<Item: Hashable> {
     private(set) var entries: [(key: String, item: Item)] = []
+    private var keys: Set<String> = []
+    private var firstKeys: [Item: String] = [:]
 
     mutating func add(_ item: Item, as key: String) {
-      if !entries.contains(where: { $0.key == key }) { entries.append((key, item)) }
+      guard keys.insert(key).inserted else { return }
+      entries.append((key, item))
+      if firstKeys[item] == nil { firstKeys[item] = key }
     }
 
     mutating func key(for item: Item, named name: String, inStack stack: String) -> String {
-      if let known = entries.first(where: { $0.item == item }) { return known.key }
+      if let known = firstKeys[item] { return known }
       let short = String(name.trimmingPrefix(stack + "_"))
       // A key that begins with `x-` would be an extension.
       let stem = isValidName(short) && !short.hasPrefix("x-") ? short : "unnamed"
-      let key = stem.unique { key in entries.contains { $0.key == key } }
-      entries.append((key, item))
+      let key = stem.unique { keys.contains($0) }
+      add(item, as: key)
       return key
     }
   }
 
   /// The parts of a mount that come from its volume's definition.
-  private struct Volume: Equatable {
+  private struct Volume: Hashable {
     let source: String
     var driver: String?
     var driverOptions: [Setting] = []
@@ -50,12 +54,12 @@ final class Declarations {
     self.stack = stack
     self.hidden = hidden
     networks.add(defaultNetwork, as: "default")
-    let mounts = stack.services.flatMap(\.template.mounts)
+    let mounts = Dictionary(grouping: stack.services.flatMap(\.template.mounts), by: \.source)
     let declared =
       (stack.volumes ?? []).map { ($0.name, $0.source) }
       + (stack.sharedVolumes ?? []).map { ($0.name, $0.source) }
     for (key, source) in declared {
-      volumes.add(mounts.first { $0.source == source }.map { Volume($0) } ?? Volume(source: source), as: key)
+      volumes.add(mounts[source]?.first.map { Volume($0) } ?? Volume(source: source), as: key)
     }
     for id in stack.certificateFiles { declare(id, as: String(id.name.dropFirst(stack.name.count + 1))) }
     for service in stack.services { declareSecrets(inLabelsOf: service) }
@@ -129,11 +133,12 @@ final class Declarations {
 
   /// The cluster does not give out the content, so each of the stack's own has a variable for the path of its file.
   func section(of kind: SecretID.Kind) -> YAMLValue? {
+    let provided = Set(stack.certificateFiles)
+    let definitions = Dictionary(grouping: stack.secrets ?? [], by: \.id)
     var section = Fields()
-    for (key, name) in secrets[kind]?.entries ?? []
-    where !stack.certificateFiles.contains(SecretID(kind, name)) {
+    for (key, name) in secrets[kind]?.entries ?? [] where !provided.contains(SecretID(kind, name)) {
       var fields = Fields()
-      if let own = stack.secrets?.first(where: { $0.id == SecretID(kind, name) }) {
+      if let own = definitions[SecretID(kind, name)]?.first {
         fields = named(name, under: key)
         fields["file"] = hidden.add("\(kind.rawValue)_\(key)_file", value: nil)
         fields["template_driver"] = .text(own.isTemplate ? "golang" : nil)

@@ -100,17 +100,19 @@ struct Plan: Encodable, Equatable {
   private static func services(
     from old: [Service], to stack: Stack, _ mask: ValueMask
   ) -> [Change] {
-    let new = stack.services
-    return names(old.map(\.name), new.map(\.name)).compactMap { name in
-      let before = old.first { $0.name == name }
-      var after = new.first { $0.name == name }?.keepingRestarts(of: before).keepingReplicas(of: before)
+    let deployed = Dictionary(grouping: old, by: \.name)
+    let desired = Dictionary(grouping: stack.services, by: \.name)
+    let hasAwaitedJobs = stack.hasAwaitedJobs
+    return names(old.map(\.name), stack.services.map(\.name)).compactMap { name in
+      let before = deployed[name]?.first
+      var after = desired[name]?.first?.keepingRestarts(of: before).keepingReplicas(of: before)
       let scaleEffect = after?.undoneScale(of: before)
       // Only the number counts as a change, not who has set it.
       after?.replicaOrigin = before?.replicaOrigin
       let orderEffect = before.flatMap { after?.effectOfWrittenOrder(replacing: $0) }
       if before?.withoutWrittenOrder == after?.withoutWrittenOrder, orderEffect == nil { return nil }
       let waitEffect =
-        stack.hasAwaitedJobs ? after.flatMap { stack.effectOfAwaitedJobs(from: before, to: $0) } : nil
+        hasAwaitedJobs ? after.flatMap { stack.effectOfAwaitedJobs(from: before, to: $0) } : nil
       let effects = [effect(before, after) ?? orderEffect, waitEffect, scaleEffect].compactMap(\.self)
       return Change(
         kind: .service, name: name, action: action(before, after),
