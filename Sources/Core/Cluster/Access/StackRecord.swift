@@ -76,14 +76,6 @@ extension State {
 
   func record(ofStack stack: String) -> StackRecord { stackRecords[stack] ?? StackRecord() }
 
-  /// The stacks that have mounted a volume, also removed ones; sorted. A name with placeholders counts for every volume
-  /// that begins like it, if it has its stack's prefix.
-  package func stacks(thatMounted source: String) -> [String] {
-    stackRecords.filter { stack, record in
-      record.volumes.contains { $0.overlaps(VolumeName(source), ofStack: stack) }
-    }.map(\.0)
-  }
-
   /// The nodes on which the log has seen a volume's data; sorted. It does not follow global services.
   package func nodes(thatUsed source: String) -> [String] {
     guard let volume = localVolumes[source] else { return [] }
@@ -106,7 +98,8 @@ extension State {
     switch intent {
     case .deploy, .edit, .remove: break
     case .volume(.forget(let name)):
-      for stack in stacks(thatMounted: name) { stackRecords.update(stack) { $0.markDeleted(name) } }
+      let mounters = MountHistory(in: self).stacks(thatMounted: name)
+      for stack in mounters { stackRecords.update(stack) { $0.markDeleted(name) } }
     default: return
     }
     let deployed = Set(stacks)

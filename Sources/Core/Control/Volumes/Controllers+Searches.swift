@@ -7,7 +7,10 @@ extension Controllers {
 
   /// Ends the search for each new volume's data once the nodes' answers are clear, and otherwise says what is missing.
   mutating func decideSearches(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    let results = input.state.storage.searches.compactMap { result(of: $0, input, &pass) }
+    let searches = input.state.storage.searches
+    guard !searches.isEmpty else { return }
+    let steps = reportedSteps(input)
+    let results = searches.compactMap { result(of: $0, steps: steps, input, &pass) }
     if !results.isEmpty { pass.propose(.volume(.endSearches(results))) }
   }
 
@@ -24,9 +27,20 @@ extension Controllers {
     timers.hasHeld(.volumeSearched(volume: volume), for: Self.searchPatience, &pass)
   }
 
+  /// By node and by ID. Looked up only, never iterated.
+  private func reportedSteps(_ input: ControllerInput) -> [String: [String: VolumeStepReport]] {
+    var steps: [String: [String: VolumeStepReport]] = [:]
+    for node in input.state.nodes.keys {
+      let reported = input.report(of: node, within: settings.nodeHeardWithin)?.volumeSteps ?? []
+      steps[node] = Dictionary(reported.map { ($0.id, $0) }) { first, _ in first }
+    }
+    return steps
+  }
+
   /// Nil while the search goes on.
   private mutating func result(
-    of search: VolumeSearch, _ input: ControllerInput, _ pass: inout ControllerPass
+    of search: VolumeSearch, steps: [String: [String: VolumeStepReport]], _ input: ControllerInput,
+    _ pass: inout ControllerPass
   )
     -> VolumeSearch.Result?
   {
@@ -35,7 +49,7 @@ extension Controllers {
     }
     let isOverdue = isOverdue(searchFor: search.source, &pass)
     let verdict = search.verdict { node in
-      guard let answer = outcome(of: id, on: node, input) else {
+      guard let answer = steps[node]?[id]?.outcome else {
         return search.isRepeated && isOverdue ? .empty : nil
       }
       return VolumeSearch.Answer(reported: answer.verdict)

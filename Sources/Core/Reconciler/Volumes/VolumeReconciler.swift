@@ -73,9 +73,11 @@ struct VolumeReconciler: ResourceReconciler {
   var problems: [Problem] { mismatches + failuresToSetAside }
 
   private var mismatches: [Problem] {
-    sightings.compactMap { sighting in
+    // Looked up only, never iterated.
+    let watched = Set(applied?.watched ?? [])
+    return sightings.compactMap { sighting in
       guard case .mismatch(let reason) = sighting.proof.verdict(on: sighting.mark),
-        let applied, applied.watched.contains(sighting.proof)
+        watched.contains(sighting.proof)
       else { return nil }
       return Problem(.volumeMismatch, FailureText(reason), subject: sighting.proof.source)
     }

@@ -16,6 +16,7 @@ package struct VolumeUses {
 
   private let state: State
   private let operations: [ClusterOperation]
+  private let history: MountHistory
   private var byName: [String: [Use]] = [:]
   /// By the parts of the name between its slot numbers.
   private var bySlotPattern: [[String]: [Use]] = [:]
@@ -23,6 +24,7 @@ package struct VolumeUses {
   package init(in state: State) {
     self.state = state
     operations = state.operations
+    history = MountHistory(in: state)
     for version in state.stacks.flatMap(state.runnableVersions) {
       let name = ServiceName(stack: version.name.stack, service: version.service.name)
       let isFormer = version.cause == .requestedRollback
@@ -71,7 +73,7 @@ package struct VolumeUses {
     if name != source, let service = ServiceName(String(source.dropFirst(name.count + 4))) {
       return service.stack
     }
-    let prefixed = state.stacks(thatMounted: source).filter { source.hasPrefix("\($0)_") }
+    let prefixed = history.stacks(thatMounted: source).filter { source.hasPrefix("\($0)_") }
     // The prefix of `shop` also fits the volumes of `shop_old`.
     return prefixed.max { $0.count < $1.count } ?? creator
   }

@@ -63,7 +63,9 @@ extension Storage {
       }
       if !users.hasPinnedWriter { loosenHomes(of: name, writers: users.writers) }
     }
-    for name in users.keys { updateEpochs(of: name) }
+    // Looked up only, never iterated.
+    let declared = Dictionary(grouping: volumes.values.map(\.specification), by: \.source)
+    for name in users.keys { updateEpochs(of: name, declared: declared[name] ?? []) }
     // A volume that is planned on a node may pass that on, through another service.
     var pinned: [ServiceName: String?] = [:]
     while users.count(where: { planHome(of: $0, for: $1, placed, pinned: &pinned) }) > 0 {}
@@ -210,9 +212,8 @@ extension Storage {
 
   /// Data is checked unless it is disposable, temporary, or named with placeholders. That of replicas is taken for a cache unless it
   /// has backups.
-  private mutating func updateEpochs(of name: String) {
-    let declared = volumes.values.filter { $0.specification.source == name }
-    let hasBackups = declared.contains { $0.specification.backup != nil }
+  private mutating func updateEpochs(of name: String, declared: [VolumeSpecification]) {
+    let hasBackups = declared.contains { $0.backup != nil }
     let isExempt = !declared.isEmpty && !hasBackups || name.contains("{") || (name + "/").hasPrefix("/tmp/")
     localVolumes.update(name) { [log] volume in
       for (place, home) in volume.homes.enumerated() where home.role != .planned {
