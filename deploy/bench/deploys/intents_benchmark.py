@@ -146,8 +146,9 @@ def take_turn(peer: Peer, rows: dict[str, Row], number: int) -> list[Measurement
                 peer.deploy(row.before)
         result = measure(peer, name, row, number)
         present = row.after
-        failures = f"{len(result.errors)} of {result.requests} requests failed"
-        say(f"round {number}, {peer.name}, {row.title}: {result.seconds:.2f} s; {failures}")
+        say(f"round {number}, {peer.name}, {row.title}: {result.seconds:.2f} s")
+        if result.errors:
+            say(f"{len(result.errors)} of {result.requests} requests failed, such as: {'; '.join(result.errors[:3])}")
         measurements.append(result)
     clear(peer)
     return measurements
@@ -210,9 +211,9 @@ def main() -> None:
         print(json.dumps([each.document() for each in measurements], indent=2))
     else:
         print_tables(measurements, rows)
-    errors = [f"{each.row}: {error}" for each in measurements if each.peer == Tercet.name for error in each.errors]
-    if errors:
-        raise Failure("\n".join([f"{len(errors)} requests to Tercet's services failed, such as:", *errors[:10]]))
+    failed = sum(len(each.errors) for each in measurements if each.peer == Tercet.name)
+    if failed:
+        raise Failure(f"{failed} requests to Tercet's services failed; the progress above has examples")
 
 
 if __name__ == "__main__":
