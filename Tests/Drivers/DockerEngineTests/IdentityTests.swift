@@ -50,4 +50,19 @@ struct IdentityTests {
     let settings = try JSONDecoder().decode(ContainerDetails.CheckSettings.self, from: Data(text.utf8))
     #expect(settings.checkTime == .seconds(seconds))
   }
+
+  @Test(
+    "the check's command is built as the engine builds it",
+    arguments: [
+      (#"{"Healthcheck": {"Test": ["CMD", "ping", "x"]}, "Shell": ["bash", "-c"]}"#, ["ping", "x"]),
+      (#"{"Healthcheck": {"Test": ["CMD-SHELL", "ping x"]}}"#, ["/bin/sh", "-c", "ping x"]),
+      (
+        #"{"Healthcheck": {"Test": ["CMD-SHELL", "ping"]}, "Shell": ["bash", "-c"]}"#, ["bash", "-c", "ping"]
+      ),
+      (#"{"Healthcheck": {"Test": ["NONE"]}}"#, [String]()),
+    ])
+  func checkCommand(text: String, command: [String]) throws {
+    let config = try JSONDecoder().decode(ContainerDetails.Config.self, from: Data(text.utf8))
+    #expect((config.checkCommand ?? []) == command)
+  }
 }

@@ -121,8 +121,12 @@ def add_large_file(site, megabytes=400):
 @contextmanager
 def undisturbed(site):
     """No request and no health check fails meanwhile, and the container stays."""
-    node, began, done = site.node(), time.time(), threading.Event()
+    node, done = site.node(), threading.Event()
     (container,) = site.containers(node)
+    # A deploy may return before Docker's first check.
+    health = "inspect", "--format", "{{.State.Health.Status}}", container
+    within(60, "Docker's own check passes", lambda: lab.docker(node, *health).strip() == "healthy")
+    began = time.time()
 
     def visit():
         while not done.wait(0.05):
