@@ -1,6 +1,7 @@
 """Times deploys, scaling and updates on Tercet, Docker Swarm and plain Docker, in turns. A time runs from the start of
-the command until every desired task has answered a client on the services' network, and no other task runs. The script
-fails if a request to a running service of Tercet's fails. It starts a lab of its own, and needs 'deploy/install lab'.
+the command until every desired task has answered a client on the services' network. An update has a second time, until
+no other task runs either. The script fails if a request to a running service of Tercet's fails. It starts a lab of its
+own, and needs 'deploy/install lab'.
 """
 
 import argparse
@@ -179,14 +180,19 @@ def run(kinds: list[type[Peer]], rows: dict[str, Row], rounds: int) -> list[Meas
 
 
 def print_tables(measurements: list[Measurement], rows: dict[str, Row]) -> None:
-    seconds: routes.Results = defaultdict(lambda: defaultdict(list))
+    answered: routes.Results = defaultdict(lambda: defaultdict(list))
+    replaced: routes.Results = defaultdict(lambda: defaultdict(list))
     failures: routes.Results = defaultdict(lambda: defaultdict(list))
     for each in measurements:
         row = rows[each.row]
-        seconds[row.title][each.peer].append(each.seconds)
+        answered[row.title][each.peer].append(each.answered_seconds)
+        if row.before and row.before.version != row.after.version:
+            replaced[row.title][each.peer].append(each.seconds)
         if row.before:
             failures[row.title][each.peer].append(len(each.errors))
-    routes.print_table("Seconds", seconds, digits=1)
+    routes.print_table("Seconds until all answer", answered, digits=1)
+    if replaced:
+        routes.print_table("Seconds until no old task runs", replaced, digits=1)
     if failures:
         routes.print_table("Failed requests", failures, digits=0)
 
