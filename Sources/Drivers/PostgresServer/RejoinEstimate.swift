@@ -34,8 +34,10 @@ package struct RejoinEstimate: Hashable, Sendable {
   }
 
   /// Whether a full copy is quicker, and has ample room. The old data and its WAL stay beside it.
-  package func favoursCopy(freeBytes: UInt64) -> Bool {
+  ///
+  /// - Parameter databases: how many share the disk. After a zone's outage they all decide at once.
+  package func favoursCopy(freeBytes: UInt64, sharedBy databases: Int) -> Bool {
     let isQuicker = walBytes >= Self.leastWALBytes && dataBytes / 2 <= walBytes
-    return isQuicker && dataBytes + walBytes <= freeBytes / 4
+    return isQuicker && dataBytes + walBytes <= freeBytes / 4 / UInt64(max(databases, 1))
   }
 }

@@ -61,7 +61,8 @@ extension Steps {
       let primary = try? Connection(source + [("dbname", "postgres")], within: .seconds(2)),
       let estimate = try? RejoinEstimate(asking: primary)
     else { return false }
-    return estimate.favoursCopy(freeBytes: Directory.freeBytes(of: directory.path) ?? 0)
+    let databases = Directory.names(in: configuration.dataDirectory).count { isValidName($0) }
+    return estimate.favoursCopy(freeBytes: Directory.freeBytes(of: directory.path) ?? 0, sharedBy: databases)
   }
 
   /// Copies the primary's data into a separate directory. It replaces the old data once it has proven itself.
