@@ -73,7 +73,9 @@ struct IdleRecorder: Sendable {
     do {
       let tool = try pgBackRest()
       if storesCommits, try await hasForeignWAL(beside: end, of: history, with: tool) {
-        return try DurableFile.write("\(tool.settings.stanza ?? "") \(name)\n", to: files.conflict)
+        // The archive command writes this file too.
+        return try DurableFile.write(
+          "\(tool.settings.stanza ?? "") \(name)\n", to: files.conflict, owner: tool.owner)
       }
       if isIdle {
         var record = end
