@@ -7,7 +7,7 @@ extension Steps {
   /// Promotes the standby without losing any WAL that it received. Once it stops receiving, the old primary
   /// can no longer acknowledge commits. This, and not a clock, keeps two primaries from both acknowledging.
   func promote(_ action: DatabaseAction, _ tools: Tools) async throws {
-    try await checkBeforePromotion(action, tools)
+    let checked = try await checkBeforePromotion(action, tools)
     requeueWAL(action.specification)
     let detached = ServerSettings.Role.standby(upstream: nil)
     if ServerProcess.running(in: directory.data) == nil {
@@ -26,7 +26,13 @@ extension Steps {
     }
     try await promoteUnreachable(action, tools)
     guard let server = try await runningServer() else { throw PostgresError.notRunning(database: database) }
-    let connection = try Connection(to: server)
+    // Each new connection costs the server a process, and all promotions of a node share its processors.
+    let connection =
+      if let checked, checked.server == server.identity {
+        checked.connection
+      } else {
+        try Connection(to: server)
+      }
     if try connection.isInRecovery() {
       try configure(directory.data, for: action, role: detached, owner: tools.owner)
       try await endReception(server, connection)
@@ -35,24 +41,29 @@ extension Steps {
       try directory.record(promotionIn: action.epoch)
       try await leaveRecovery(connection)
     }
-    try await settleAsPrimary(action, server, tools)
+    try await settleAsPrimary(action, server, connection, tools)
   }
 
   /// Throws unless the data is this database's, and stops a server that cannot be promoted as it runs.
   ///
   /// A server that answers is asked in place of `pg_controldata`. Programs are started one at a time, so the promotions of
   /// a node's databases would wait for each other.
-  private func checkBeforePromotion(_ action: DatabaseAction, _ tools: Tools) async throws {
+  ///
+  /// - Returns: the connection over which a server has identified itself.
+  private func checkBeforePromotion(_ action: DatabaseAction, _ tools: Tools) async throws -> (
+    server: ServerProcess.Identity, connection: Connection
+  )? {
     if let server = ServerProcess.running(in: directory.data), let connection = try? Connection(to: server) {
       // A standby that paused for its primary's higher limits would exit on promotion. Restart it with those
       // limits.
       if (try? connection.isReplayPaused()) ?? false {
         try await stop(isUrgent: true)
       } else if let found = try? connection.systemIdentifier(), found == action.systemIdentifier {
-        return
+        return (server.identity, connection)
       }
     }
     _ = try await identifiedData(action, tools)
+    return nil
   }
 
   /// A standby that started during a transaction with more than 64 subtransactions accepts no connections
@@ -140,11 +151,15 @@ extension Steps {
     if count > 0 { logger.notice("database \(database): ended \(count) sessions that delayed the promotion") }
   }
 
-  private func settleAsPrimary(_ action: DatabaseAction, _ server: ServerProcess, _ tools: Tools) async throws
-  {
+  private func settleAsPrimary(
+    _ action: DatabaseAction, _ server: ServerProcess, _ connection: Connection, _ tools: Tools
+  ) async throws {
     try configure(directory.data, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
     reload(server)
-    try await awaitSetting("synchronous_standby_names", "", of: server)
+    // A standby has no such names, unless someone else has set them.
+    if try !connection.setting("synchronous_standby_names").isEmpty {
+      try await awaitSetting("synchronous_standby_names", "", of: server)
+    }
     requestCheckpoint(of: server)
   }
 
