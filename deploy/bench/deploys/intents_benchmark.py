@@ -147,7 +147,8 @@ def take_turn(peer: Peer, rows: dict[str, Row], number: int) -> list[Measurement
                 peer.deploy(row.before)
         result = measure(peer, name, row, number)
         present = row.after
-        say(f"round {number}, {peer.name}, {row.title}: {result.seconds:.2f} s")
+        times = f"all answer after {result.answered_seconds:.2f} s, and no other task runs after {result.seconds:.2f} s"
+        say(f"round {number}, {peer.name}, {row.title}: {times}")
         if result.errors:
             say(f"{len(result.errors)} of {result.requests} requests failed, such as: {'; '.join(result.errors[:3])}")
         measurements.append(result)
