@@ -7,7 +7,7 @@ import json
 import re
 import signal
 import sys
-from contextlib import redirect_stdout
+from contextlib import redirect_stdout, suppress
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -15,7 +15,7 @@ import cluster
 import lab
 from checks import Failure, say
 from growth_cases import DIMENSIONS, prepare_lab
-from growth_meter import Case, Cost, Meter
+from growth_meter import Case, Cost, Meter, run
 
 FACTOR = 10
 MOST_PROCESSOR_RATIO = 15
@@ -80,6 +80,10 @@ def measure_dimension(name: str, pattern: re.Pattern[str], meter: Meter) -> list
                 result.costs[size] = meter.measure(case)
             except Failure as failure:
                 result.failures.append(f"at {size}: {failure}")
+                # The command may have made its change, or may not.
+                if case.undo:
+                    with suppress(Failure):
+                        run(case.undo)
     for result in results.values():
         result.failures += misses(result, results)
     return list(results.values())
