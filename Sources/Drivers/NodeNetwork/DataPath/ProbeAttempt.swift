@@ -44,6 +44,9 @@ struct ProbeAttempt {
         outcome = .passed
         return
       }
+      // Otherwise the server's process would wait until the next round, or for its keepalives if the zones are cut
+      // meanwhile. The guard of a fenced primary has to watch it, because it might become a session.
+      if case .database = step { shutdown(socket.number, Int32(SHUT_WR)) }
       if step != .name { outcome = .waiting }
     }
     var answer = [UInt8](repeating: 0, count: 512)
