@@ -10,6 +10,7 @@ from contextlib import ExitStack, contextmanager
 
 import lab
 import pytest
+import servers
 from checks import check, wait_until
 from shop_cluster import (
     Shop,
@@ -200,6 +201,26 @@ def test_database_port():
     rules = firewall(zone, "output priority 0", "tcp dport 5433 ct state new reject with tcp reset")
     with noticed(rules, f"node {zone}: containers do not reach database shop", seconds=30):
         check(faults() == {(zone, "database")}, "no other step is blamed")
+
+
+@pytest.mark.full
+def test_probe_holds_no_process():
+    """A server process that waits for a probe would outlast a cut, and keep the primary's fence from settling."""
+    zone = lab.status()["databases"][0]["primary"]
+
+    def untitled():
+        return set(servers.processes(zone, "--parent", str(servers.postmaster(zone)), "--full", "/postgres -D"))
+
+    def none_waits():
+        """Each node probes once in six seconds."""
+        for _ in range(16):
+            before = untitled()
+            time.sleep(0.5)
+            if before & untitled():
+                return False
+        return True
+
+    within(60, "no process of the server waits for its first packet", none_waits)
 
 
 @pytest.mark.full
