@@ -57,7 +57,8 @@ def test_scenario_file(file):
 def test_readme_replay(monkeypatch):
     """The README's first command prints the events that it quotes, in their order."""
     monkeypatch.chdir(lab.ROOT)
-    example = re.search(r"swift run tercet-sim (.+)\n\n(?:\S.*\n)+\n((?:    .+\n)+)", Path("README.md").read_text())
+    pattern = r"swift run tercet-sim (.+)\n(?:    .+\n)*\n(?:\S.*\n)+\n((?:    .+\n)+)"
+    example = re.search(pattern, Path("README.md").read_text())
     printed = iter(simulator(*example[1].split()).splitlines())
     for event in map(str.strip, example[2].splitlines()):
         check(any(line.endswith(event) for line in printed), f"it prints '{event}'")
