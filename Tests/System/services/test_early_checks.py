@@ -17,7 +17,7 @@ SERVES_BRIEFLY = "echo $$VERSION >/www/index.html; httpd -h /www -p 8080; busybo
 # Each run of its check notes the shell that it had.
 OWN_CHECK = """FROM example/shop:1
 SHELL ["/bin/busybox", "env", "CHECK_SHELL=image", "sh", "-c"]
-HEALTHCHECK --interval=20s CMD echo ${CHECK_SHELL:-default} >>/www/runs
+HEALTHCHECK --interval=40s CMD echo ${CHECK_SHELL:-default} >>/www/runs
 """
 
 
@@ -51,7 +51,7 @@ def image_check():
         lab.run("exec", zone, "sh", "-c", build, "sh", OWN_CHECK)
     site = Site("image", 8102)
     site.start(image="example/shop:checked")
-    wait_until("Docker's own check passes", lambda: health_of_containers(site) == ["healthy"], seconds=60)
+    wait_until("Docker's own check passes", lambda: health_of_containers(site) == ["healthy"], seconds=90)
     found = {zone: lab.docker(zone, "ps", "-q", "--filter", "name=image_web").strip() for zone in lab.DATA_ZONES}
     zone, container = next(each for each in found.items() if each[1])
     shells = lab.docker(zone, "exec", container, "busybox", "cat", "/www/runs").split()
@@ -62,28 +62,29 @@ def image_check():
 def good_update():
     """All new tasks serve before Docker's first check, beside the last old one, and no request fails."""
     site = Site("good", 8103)
-    update = {"order": "start-first", "monitor": "1s"}
-    site.start(healthcheck={"test": PAGE, "interval": "1s"}, deploy={"replicas": 3, "update_config": update})
+    update = {"order": "start-first"}
+    site.start(healthcheck={"test": PAGE, "interval": "5s"}, deploy={"replicas": 3, "update_config": update})
     former = serving_tasks(site)
-    site.settings["healthcheck"]["interval"] = "60s"
+    site.settings["healthcheck"]["interval"] = "8m"
 
     def visit():
         if (status := fetch("a", site.port, "/")[0]) != 200:
             raise Failure(f"{site.name} answers {status}")
 
-    with repeating(visit, 0.1), ThreadPoolExecutor(1) as pool:
-        deploy = pool.submit(site.deploy, "second", listen(8080), seconds=180)
-        wait_until("all new tasks serve", lambda: len(serving_tasks(site) - former) == 3, seconds=55)
-        wait_until("one old task is left", lambda: len(serving_tasks(site) & former) == 1)
-        deploy.result()
-    check(not serving_tasks(site) & former, "the last old task has stopped")
+    with repeating(visit, 0.1):
+        code, output = site.run("deploy", "second", listen(8080), "--detach")
+        check(code == 0, f"the update is accepted: {output}")
+        wait_until("all new tasks serve", lambda: len(serving_tasks(site) - former) == 3, seconds=180)
+        wait_until("one old task is left", lambda: len(serving_tasks(site) & former) == 1, seconds=60)
+    rollout = site.status()["rollout"]
+    check(rollout["phase"] == "updating" and "stays under watch" in rollout["reason"], f"it is unfinished: {rollout}")
 
 
 def false_start(name, port, ending, replicas, action, code, cause):
     """A version that breaks before Docker's first check fails its update, and an old task serves throughout."""
     site = Site(name, port)
     update = {"order": "start-first", "failure_action": action}
-    site.start(healthcheck={"test": PAGE, "interval": "1s"}, deploy={"replicas": replicas, "update_config": update})
+    site.start(healthcheck={"test": PAGE, "interval": "5s"}, deploy={"replicas": replicas, "update_config": update})
     former = serving_tasks(site)
     site.settings["healthcheck"]["interval"] = "5m"
     site.deploy("bad", SERVES_BRIEFLY + ending, code, [cause])
