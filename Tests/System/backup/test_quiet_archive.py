@@ -6,7 +6,18 @@ import time
 import cluster
 import lab
 import pytest
-from backed_up import backed_up, backup, check_notes, note, now, query, switch_wal, wait_until_confirmed
+from backed_up import (
+    backed_up,
+    backup,
+    check_notes,
+    note,
+    now,
+    query,
+    state,
+    switch_wal,
+    wait_past_backups,
+    wait_until_confirmed,
+)
 from checks import check, say
 from drill import has_problem, wait_for_code, wait_for_end, wait_for_problem
 from sessions import NAME, PORT
@@ -94,10 +105,14 @@ def test_open_segment(site):
     fall_idle(site)
     cluster.tercet("promote", NAME)
     within(60, "b is the primary", lambda: cluster.database()["primary"] == "b", interval=0.2)
+    # The backup that follows a promotion closes the segment.
+    within(120, "b has made a backup", lambda: state()["lastGoodBackup"]["node"] == "b", interval=1)
+    wait_past_backups()
+    segment = open_segment()
     note("two")
     between = now()
     after = archived_note("three")
-    check(not is_archived(site, open_segment()), "the segment with the last notes is still open")
+    check(open_segment() == segment, "the segment with the last notes is still open")
 
     def check_copy(*notes, options=()):
         copy("--repository", str(site.repository), *options)
@@ -111,6 +126,7 @@ def test_open_segment(site):
     # The primary would replace the file.
     file.parent.chmod(0o500)
     check("tercet.open is damaged" in copy("--repository", str(site.repository)), "damage is reported")
+    check_notes(STAGING, "zero", "one")
     wait_for_code("backup_archive_failed", 90)
     file.parent.chmod(0o700)
     wait_for_end("backup_archive_failed", 60)

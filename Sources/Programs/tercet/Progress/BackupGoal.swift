@@ -113,6 +113,12 @@ struct CopyGoal: Goal {
     return [.init(name: database, text: result.hasSucceeded ? result.message : "failed")]
   }
 
+  func warnings(in report: ProgressReport) -> [String] {
+    let status = report.databases.first { $0.name == database }
+    guard let result = status?.lastRestore, result.id == index else { return [] }
+    return (result.warnings ?? []).map { "database \(database): \($0)" }
+  }
+
   func restored(in report: ProgressReport) -> String? {
     report.databases.first { $0.name == database }?.lastRestore?.message
   }
