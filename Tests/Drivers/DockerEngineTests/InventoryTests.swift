@@ -7,7 +7,7 @@ import Timing
 @testable import DockerEngine
 
 extension RealContainers {
-  /// Only an inspection tells a container's present name, so a renamed container shows whether it was inspected.
+  /// Only an inspection tells when a container has started, and when its check has last failed.
   @Suite("containers that the engine may have locked")
   struct Locked {
     @Test("a created container is reported from the list, and inspected once it runs")
@@ -17,24 +17,28 @@ extension RealContainers {
         launch.networks = []
         var body = ContainerBody(launch)
         body.hostConfig.networkMode = "none"
-        let create = EngineRequest(.post, "/containers/create", query: ["name": lab.stack], what: "make it")
+        let name = launch.task.containerName
+        let create = EngineRequest(.post, "/containers/create", query: ["name": name], what: "make it")
         try await lab.engine.client.send(create.body(body)).accept()
         let inventory = Inventory(engine: lab.engine, memoryLimit: MemoryLimitWatch())
         let created = try #require(try await inventory.changedContainer())
         #expect(created.condition == .created)
-        #expect(created.name == launch.task.containerName)
+        #expect(created.name == name && created.startedMilliseconds == 0)
 
         try await lab.post("/containers/\(created.container)/start")
         let running = try #require(try await inventory.changedContainer())
         #expect(running.condition == .running)
-        #expect(running.name == lab.stack)
+        #expect(running.startedMilliseconds > 0)
       }
     }
 
     @Test("a container that is being stopped is inspected only once the list shows its exit")
     func stopping() async throws {
       try await Lab.with { lab in
-        let launch = lab.launch(1, "sleep 1000")
+        let launch = lab.launch(1, "sleep 1000") { template in
+          template.healthcheck = Healthcheck(
+            test: ["CMD-SHELL", "exit 1"], interval: .milliseconds(200), retries: 10_000)
+        }
         #expect(await lab.engine.perform(runTask: launch) == .done)
         let engine = DockerEngine(
           socket: lab.fixture.socket, cluster: lab.cluster, node: "a", logger: Logger(label: "test"),
@@ -47,9 +51,13 @@ extension RealContainers {
 
     private func stop(in lab: Lab, observedBy engine: DockerEngine) async throws {
       let inventory = Inventory(engine: engine, memoryLimit: MemoryLimitWatch())
-      let container = try #require(try await inventory.changedContainer()).container
+      let first = try #require(try await inventory.changedContainer())
+      let container = first.container
       await engine.archive?.beginStop(of: container)
-      try await lab.post("/containers/\(container)/rename", query: ["name": lab.stack])
+      try await eventually("another check fails") {
+        let inspection = try await engine.inspect(container, task: first.task, last: nil)
+        return (inspection?.observation.failedCheckMilliseconds ?? 0) > first.failedCheckMilliseconds
+      }
       await inventory.invalidate(container)
       #expect(try await inventory.changedContainer() == nil)
 
@@ -59,8 +67,8 @@ extension RealContainers {
         exited = try await inventory.changedContainer()
         return exited != nil
       }
-      #expect(exited?.name == lab.stack)
-      #expect(try #require(exited).hasExited)
+      let last = try #require(exited)
+      #expect(last.hasExited && last.startedMilliseconds > 0)
     }
   }
 }
