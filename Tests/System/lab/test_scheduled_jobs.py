@@ -60,7 +60,8 @@ def test_schedule():
     """A job that is due every 5 s starts once or is recorded, through a leader's death."""
     with ticking():
         kill_leader()
-        within(45, "a slow run succeeds", lambda: "succeeded" in [run["state"] for run in history("slow")])
+        wait_for_success("slow")
+        wait_for_success("tick")
 
 
 @pytest.mark.full
@@ -118,6 +119,10 @@ def starts(job):
 def wait_for_start(job):
     before = len(starts(job))
     within(45, f"{job} starts", lambda: len(starts(job)) > before)
+
+
+def wait_for_success(job):
+    within(45, f"a run of {job} succeeds", lambda: "succeeded" in [run["state"] for run in history(job)])
 
 
 def kill_leader():
