@@ -6,6 +6,7 @@ import Foundation
 
 struct Bootstrap: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
+    commandName: "bootstrap",
     abstract: "Generates a new cluster's certificates and configuration files.",
     discussion: """
       Writes one directory for each manager, one for operators, and one for the cluster's certificate \

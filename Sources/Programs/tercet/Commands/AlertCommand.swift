@@ -60,6 +60,7 @@ struct AlertCommand: AsyncParsableCommand {
 
   struct Test: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "test",
       abstract: "Sends a test message to each receiver from each manager.",
       discussion: """
         Any manager may become the one that sends. Exit code 1 if a message fails, a manager does not answer, or \

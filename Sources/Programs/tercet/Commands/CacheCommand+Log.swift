@@ -6,6 +6,7 @@ import Cluster
 extension CacheCommand {
   struct Log: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "log",
       abstract: "Shows the recent purges with their URLs, keys and sender.",
       discussion: """
         Each line has the time, the log index, the sender, and one URL, key or ban. The sender is operator/NAME, \

@@ -59,6 +59,7 @@ struct CacheCommand: ParsableCommand {
 
   struct Flush: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "flush",
       abstract: "Flushes all caches, or those of one stack.",
       discussion: """
         Every page must be fetched again, so expect load on the sites. With a stack, only the caches that can hold \

@@ -8,6 +8,7 @@ import Support
 extension ClusterStateCommand {
   struct Settings: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "settings",
       abstract: "Shows or changes the settings that hold for the whole cluster.",
       discussion: """
         tolerance is how long a node may be silent before its primary, its tasks and its connections are given up: \

@@ -21,6 +21,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
 
   struct Import: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "import",
       abstract: "Creates the secrets and configs of an export, and deploys its stacks.",
       discussion: """
         It enables the cluster network if the export had it. Without --stack, it restores the cluster's settings and \
@@ -74,6 +75,7 @@ struct ClusterStateCommand: AsyncParsableCommand {
 
   struct Resume: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "resume",
       abstract:
         "Starts a stack that an import, or an interrupted recovery or restore, has left stopped, with the data that it has.",
       discussion: "It cancels a recovery that still restores the stack.")

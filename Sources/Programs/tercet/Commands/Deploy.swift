@@ -6,6 +6,7 @@ import StackFile
 
 struct Deploy: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "deploy",
     abstract: "Creates or updates a stack from its stack files.",
     discussion: """
       Waits until all tasks are ready, all rollouts have ended, and every database is writable and has \

@@ -15,6 +15,7 @@ struct Drain: ClusterCommand {
   }
 
   static let configuration = CommandConfiguration(
+    commandName: "drain",
     abstract: "Moves all work off a node, for a planned reboot.",
     discussion: """
       Tasks move start-first, databases switch over, and another manager becomes the leader. Waits until \
@@ -139,6 +140,7 @@ struct Drain: ClusterCommand {
 
 struct Activate: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "activate",
     abstract: "Lets a drained node take tasks again.",
     discussion: """
       Waits for the tasks that only this node can run. Other services are rebalanced later.
@@ -167,6 +169,7 @@ struct Activate: ClusterCommand {
 
 struct Forget: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "forget",
     abstract: "Forgets a permanently lost node and its cache.",
     discussion: """
       Until then, purges are kept for its cache. Refused while the node is up, or while no other node can \

@@ -6,6 +6,7 @@ import Foundation
 
 struct Exec: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "exec",
     abstract: "Runs a command in a container of a service, on whichever node it is.",
     usage: "tercet exec [<options>] <stack/service[.slot]> <command> [<argument> ...]",
     discussion: """

@@ -18,6 +18,7 @@ struct ImageCommand: ParsableCommand {
 
   struct Push: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "push",
       abstract: "Sends local images to every node with a Docker engine, without a registry.",
       discussion: """
         Copies each image into TMPDIR (/var/tmp) with `docker save`, and sends each node the layers that it lacks. \
@@ -86,6 +87,7 @@ struct ImageCommand: ParsableCommand {
 
   struct Prune: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "prune",
       abstract: "Removes unused images that Tercet pulled or received by a push.",
       discussion: """
         Keeps the images that services run or can roll back to, and all that Tercet did not fetch. A pushed image \

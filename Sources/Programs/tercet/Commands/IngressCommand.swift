@@ -37,6 +37,7 @@ struct IngressCommand: ParsableCommand {
 
   struct Move: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "move",
       abstract: "Moves a stack's ingress to another node.",
       discussion: """
         The old holder serves until the jobs that follow the move have succeeded and the propagation delay has \

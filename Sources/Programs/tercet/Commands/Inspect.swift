@@ -5,6 +5,7 @@ import Cluster
 
 struct Inspect: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "inspect",
     abstract: "Prints a deployed stack or service as a stack file.",
     discussion: """
       A variable such as ${WEB_COMMAND?} stands for each value that `tercet plan` would hide, and for the file of each \

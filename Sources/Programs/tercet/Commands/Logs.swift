@@ -5,6 +5,7 @@ import Cluster
 
 struct Logs: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "logs",
     abstract: "Shows the output of a stack's or a service's containers, and the failed requests.",
     discussion: """
       Lines are in the order of their time. They include those of each slot's last five ended tasks, or with --since \

@@ -34,6 +34,7 @@ struct ManagerCommand: AsyncParsableCommand {
 
   struct Add: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "add",
       abstract: "Adds a manager.",
       discussion: """
         Writes the manager's directory and adds it to the cluster. It replicates the log first, and votes \
@@ -65,6 +66,7 @@ struct ManagerCommand: AsyncParsableCommand {
 
   struct Replace: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "replace",
       abstract: "Replaces a manager that has lost its disk.",
       discussion: """
         Writes the new manager's directory, with a new ID, and adds it to the cluster. It replicates the \

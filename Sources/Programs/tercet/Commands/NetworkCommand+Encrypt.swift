@@ -6,6 +6,7 @@ import Support
 extension NetworkCommand {
   struct Encrypt: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "encrypt",
       abstract: "Carries the traffic between nodes over WireGuard, as a new cluster does.",
       discussion: """
         Each node needs wireguard-tools, and wireguard-go if its kernel lacks WireGuard. The nodes switch together once \

@@ -34,6 +34,7 @@ struct NetworkCommand: AsyncParsableCommand {
 
   struct Enable: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "enable",
       abstract: "Sets the network up on all nodes and checks the tunnels between them.",
       discussion: """
         A new network uses WireGuard; see `tercet network encrypt`.
@@ -112,6 +113,7 @@ struct NetworkCommand: AsyncParsableCommand {
 
   struct Join: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "join",
       abstract: "Moves running tasks to the network by a rolling replacement.",
       discussion: """
         Each service follows its update_config. Tasks are replaced up to twice: first by ones that are on both \
@@ -145,6 +147,7 @@ struct NetworkCommand: AsyncParsableCommand {
 
   struct Disable: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "disable",
       abstract: "Removes the network from all nodes. Refused while a task has an address on it.")
 
     @OptionGroup var cluster: ClusterOptions

@@ -8,6 +8,7 @@ import Support
 extension NodeCommand {
   struct Move: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+      commandName: "move",
       abstract: "Moves this node, a manager or a worker, to another IP address.",
       discussion: """
         Run it as root on the node, once an interface has the new address. It replaces the old address in tercetd.yaml, \

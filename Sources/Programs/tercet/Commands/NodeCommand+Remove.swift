@@ -6,6 +6,7 @@ import Support
 extension NodeCommand {
   struct Remove: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "remove",
       abstract: "Removes a worker: drains it, revokes its certificate and forgets it.",
       discussion: """
         A lost worker is not waited for; should it return, it stops its containers. For a manager, see `tercet manager \

@@ -59,6 +59,7 @@ struct NodeCommand: ParsableCommand {
 
   struct Label: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "label",
       abstract: "Sets or removes labels of a node, for placement constraints and preferences.",
       discussion: """
         The cluster keeps them until the node is forgotten. They override the labels in the node's tercetd.yaml. \

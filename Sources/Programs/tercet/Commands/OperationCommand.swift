@@ -35,6 +35,7 @@ struct OperationCommand: ParsableCommand {
 
   struct Wait: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "wait",
       abstract: "Waits for operations to end.",
       discussion: """
         The exit code is 0 if all have succeeded, 1 if one has failed or was cancelled, and 4 if the time is over or \
@@ -89,6 +90,7 @@ struct OperationCommand: ParsableCommand {
 
   struct Cancel: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "cancel",
       abstract: "Ends an operation early.",
       discussion: """
         It needs the role of the operation's own command. A restore or a move cannot be cancelled once its data is \

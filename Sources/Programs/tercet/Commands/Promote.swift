@@ -5,6 +5,7 @@ import Support
 
 struct Promote: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "promote",
     abstract: "Promotes a database's secondary to primary, without losing a commit.",
     discussion: """
       The old primary stops cleanly, the secondary receives all it wrote and takes over, and the old primary \

@@ -7,6 +7,7 @@ import Timing
 
 struct Ps: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "ps",
     abstract: "Lists the tasks of all services, of one stack, or of one service.",
     discussion: """
       It also lists the containers that still run although their tasks were removed. An image from \

@@ -4,6 +4,7 @@ import ArgumentParser
 
 struct Remove: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "remove",
     abstract: "Removes a stack's services with their containers.",
     discussion: """
       Waits until the containers have stopped on every node that is reachable.

@@ -5,6 +5,7 @@ import Cluster
 
 struct Restart: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "restart",
     abstract: "Replaces a service's tasks with new ones of the same version.",
     discussion: """
       A rolling restart by the service's `update_config`, like `docker service update --force`. The image stays the \

@@ -5,6 +5,7 @@ import Cluster
 
 struct Rollback: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "rollback",
     abstract:
       "Returns a service, or a stack's last deploy, to the last earlier version that was fully rolled out.",
     discussion: """

@@ -5,6 +5,7 @@ import Cluster
 
 struct Scale: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "scale",
     abstract: "Sets the number of tasks of one or more services.",
     discussion: """
       Examples:

@@ -37,6 +37,7 @@ struct StackCertificateCommand: ParsableCommand {
 
   struct Renew: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "renew",
       abstract: "Orders a certificate now, and waits until it is served.",
       discussion: """
         It orders all domains, does not wait out the delay after a failure, and joins an order that is running. Issuers limit orders: \

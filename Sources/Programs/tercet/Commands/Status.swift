@@ -4,6 +4,7 @@ import ArgumentParser
 
 struct Status: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "status",
     abstract: "Shows the status of the cluster or of one stack, problems first.",
     discussion: """
       Each cause is followed by its effects and the next step. The manual's troubleshooting.md explains the codes in \

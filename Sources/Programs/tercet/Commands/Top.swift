@@ -5,6 +5,7 @@ import Quantities
 
 struct Top: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "top",
     abstract: "Shows each service's requests, errors, latency, CPU and memory.",
     discussion: """
       On a terminal it refreshes every 2 s until Ctrl-C. Otherwise, and with --once or --json, it measures for 2 s and \

@@ -7,6 +7,7 @@ import Timing
 
 struct Uptime: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "uptime",
     abstract: "Shows whether the stacks' URLs are up, as each zone sees them.",
     discussion: """
       Routed hosts are checked through each node's own HAProxy. A service names other URLs in labels such as \

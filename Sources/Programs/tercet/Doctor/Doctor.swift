@@ -7,6 +7,7 @@ import Support
 
 struct Doctor: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "doctor",
     abstract:
       "Checks the machines: ports, encryption, MTU, clocks, disks, versions, programs, certificates and settings.",
     discussion: """

@@ -7,6 +7,7 @@ import Foundation
 extension ClusterBackupCommand {
   struct Enable: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "enable",
       abstract: "Names the repository and its passphrase, and stores the first export.",
       discussion: """
         The passphrase opens every secret of the cluster, so it must differ from those of the stacks' backups. It comes \

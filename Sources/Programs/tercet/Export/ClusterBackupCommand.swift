@@ -68,6 +68,7 @@ struct ClusterBackupCommand: ParsableCommand {
 
   struct Create: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "create",
       abstract: "Stores an export now.",
       discussion: """
         Example:
@@ -89,6 +90,7 @@ struct ClusterBackupCommand: ParsableCommand {
 
   struct Verify: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "verify",
       abstract: "Runs a drill: reads an export as a recovery would, and checks it.",
       discussion: """
         Example:
@@ -114,6 +116,7 @@ struct ClusterBackupCommand: ParsableCommand {
 
   struct Disable: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "disable",
       abstract: "Stops storing exports, and forgets the passphrase and the keys.",
       discussion: """
         The stored exports stay in the repository.

@@ -7,6 +7,7 @@ import Foundation
 extension ClusterStateCommand {
   struct Export: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "export",
       abstract: "Writes the stacks, secrets, configs and settings to an encrypted file.",
       discussion: """
         With --passphrase-file, that passphrase opens the file. Otherwise only the key of the cluster's authority does, \

@@ -7,6 +7,7 @@ import Foundation
 extension ClusterStateCommand {
   struct Recover: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "recover",
       abstract: "Imports an export, restores every database and volume, and then starts the stacks.",
       discussion: """
         For a new cluster, after the loss of all zones. It first shows the age of everything that it will restore, and \

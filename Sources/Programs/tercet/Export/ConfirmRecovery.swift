@@ -6,6 +6,7 @@ import Cluster
 extension ClusterStateCommand {
   struct Confirm: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "confirm",
       abstract: "Confirms that a recovered cluster replaces the old one, and waits for its first backups.",
       discussion: """
         After `tercet cluster recover --from`, the cluster is a rehearsal. This command starts its backups, alerts, \

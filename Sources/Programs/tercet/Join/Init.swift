@@ -8,6 +8,7 @@ import Support
 
 struct Init: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
+    commandName: "init",
     abstract: "Starts a new cluster on this machine.",
     discussion: """
       Creates the certificate authority, the first admin's directory, and this manager's configuration for \

@@ -8,6 +8,7 @@ import Support
 
 struct Join: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
+    commandName: "join",
     abstract: "Joins a cluster with a token, as a manager, a worker or an operator.",
     discussion: """
       The token determines the role. The private key is generated here and never leaves this machine. For a \

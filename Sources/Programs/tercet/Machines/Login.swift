@@ -6,6 +6,7 @@ import Foundation
 
 struct Login: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
+    commandName: "login",
     abstract: "Makes you an admin of a cluster, through ssh to one of its managers.",
     discussion: """
       Writes the operator's directory, with a key that is made here. The user must be root, or run sudo without a \

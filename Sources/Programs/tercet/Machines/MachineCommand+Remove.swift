@@ -6,6 +6,7 @@ import Foundation
 extension MachineCommand {
   struct Remove: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "remove",
       abstract: "Takes a machine out of the cluster, and cleans it. Its data stays.",
       discussion: """
         Drains the node, revokes its certificate and forgets it. Then it stops Tercet's containers and servers on the \

@@ -28,6 +28,7 @@ struct MachineCommand: ParsableCommand {
 
   struct Add: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+      commandName: "add",
       abstract: "Makes a Debian machine a node. The first one founds the cluster.",
       discussion: """
         Checks the machine, installs the packages and the servers that it lacks, and joins it. The user must be root, \
@@ -123,6 +124,7 @@ struct MachineCommand: ParsableCommand {
 
   struct Upgrade: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "upgrade",
       abstract: "Upgrades Tercet on every node, one at a time or all at once.",
       discussion: """
         The order is workers, witnesses, the databases' secondaries, and their primaries. Containers and databases \

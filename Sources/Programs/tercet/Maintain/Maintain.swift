@@ -5,6 +5,7 @@ import Foundation
 
 struct Maintain: ClusterCommand {
   static let configuration = CommandConfiguration(
+    commandName: "maintain",
     abstract:
       "Drains each node in turn, runs your command, and reactivates the node.",
     discussion: """

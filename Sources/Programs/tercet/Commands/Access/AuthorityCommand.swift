@@ -12,6 +12,7 @@ struct AuthorityCommand: ParsableCommand {
 
   struct Import: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "import",
       abstract: "Gives the authority's key to the managers of a cluster from `tercet bootstrap`.",
       discussion: """
         From then on machines can join with tokens, and nodes renew their certificates. The key stays in the managers' \
@@ -36,6 +37,7 @@ struct AuthorityCommand: ParsableCommand {
 
   struct Lifetime: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "lifetime",
       abstract: "Sets how long the nodes' certificates last; a year by default.",
       discussion: """
         Nodes renew them after about half of that time. A worker that is off for longer than a third of it may need \
@@ -59,6 +61,7 @@ struct AuthorityCommand: ParsableCommand {
 
   struct Renew: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+      commandName: "renew",
       abstract: "Renews a node's certificate file in place.",
       discussion: """
         For an expired certificate of a worker, or of a manager without the authority's key. \

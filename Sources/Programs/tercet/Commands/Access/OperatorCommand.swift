@@ -12,6 +12,7 @@ struct OperatorCommand: ParsableCommand {
 
   struct Add: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+      commandName: "add",
       abstract: "Gives an operator a new key, which lasts until it is revoked.",
       discussion: """
         With --role it prints a token for `tercet join` on the operator's machine, where the key is made. With \
@@ -176,6 +177,7 @@ struct OperatorCommand: ParsableCommand {
 
   struct Revoke: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "revoke",
       abstract: "Revokes all keys of an operator or one of them, and closes their connections.",
       discussion: """
         Unused tokens for and by the operator go too. `tercet operator add --role` issues a new certificate under the \

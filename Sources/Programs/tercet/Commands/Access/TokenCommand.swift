@@ -14,6 +14,7 @@ struct TokenCommand: ParsableCommand {
 
   struct Create: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "create",
       abstract: "Prints a token for `tercet join`. It works once.",
       discussion: """
         Examples:

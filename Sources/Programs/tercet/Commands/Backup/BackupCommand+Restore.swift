@@ -6,6 +6,7 @@ import Foundation
 extension BackupCommand {
   struct Restore: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "restore",
       abstract: "Restores a database or a volume from its backups, beside it or in place.",
       discussion: """
         The data is restored beside the live database, which stays as it is if that fails. By default it becomes the \

@@ -167,6 +167,7 @@ struct BackupCommand: ParsableCommand {
 
   struct Create: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "create",
       abstract: "Backs a database or a volume up now.",
       discussion: """
         A database's backup is differential unless a full one is due. A volume's stores only what is new.
@@ -201,6 +202,7 @@ struct BackupCommand: ParsableCommand {
 
   struct Verify: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "verify",
       abstract: "Runs a restore drill: restores a backup into a scratch place and checks it.",
       discussion: """
         For a database it replays all later WAL and reads every table and B-tree index. It then restores to the \
@@ -237,6 +239,7 @@ struct BackupCommand: ParsableCommand {
 
   struct Cancel: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "cancel",
       abstract: "Cancels a running backup, drill, restore or copy.",
       discussion: """
         A restore can be cancelled until it moves the old data away.

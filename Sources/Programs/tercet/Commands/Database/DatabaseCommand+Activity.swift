@@ -5,6 +5,7 @@ import ArgumentParser
 extension DatabaseCommand {
   struct Activity: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "activity",
       abstract: "Shows a database's sessions, their queries and who blocks whom, or ends a session.",
       discussion: """
         It lists the primary and the secondary, with the blocking sessions first. The table has the first 200 \

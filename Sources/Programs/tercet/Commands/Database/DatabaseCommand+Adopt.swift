@@ -6,6 +6,7 @@ import Cluster
 extension DatabaseCommand {
   struct Adopt: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "adopt",
       abstract: "Lets a new database go on with the data that its directory already holds.",
       discussion: """
         For a cluster with one data node that has lost its log. `tercet cluster recover` adopts the data that its export \

@@ -6,6 +6,7 @@ import Cluster
 extension DatabaseCommand {
   struct History: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "history",
       abstract: "Lists a database's failovers, switchovers and other changes of mode.",
       discussion: """
         The last \(DatabaseTransition.capacity) changes are kept, and shown oldest first. With --json each is one line.

@@ -6,6 +6,7 @@ import Support
 extension DatabaseCommand {
   struct Logs: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "logs",
       abstract: "Shows Postgres' log from a database's nodes.",
       discussion: """
         The lines of both servers are in the order of their time, also those of a server that is down. An admin sees \

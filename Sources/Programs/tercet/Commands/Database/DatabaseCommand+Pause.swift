@@ -5,6 +5,7 @@ import ArgumentParser
 extension DatabaseCommand {
   struct Pause: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "pause",
       abstract: "Suspends a database's failover, for maintenance.",
       discussion: """
         Tercet does not start, stop, copy or promote the database's servers until `tercet db resume`. Servers that \
@@ -30,6 +31,7 @@ extension DatabaseCommand {
 
   struct Resume: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "resume",
       abstract: "Resumes a paused database's failover.",
       discussion: """
         Example:

@@ -7,6 +7,7 @@ import Foundation
 extension DatabaseCommand {
   struct Prune: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "prune",
       abstract:
         "Lists and deletes the data that removed, restored and overwritten databases have left on the nodes.",
       discussion: """

@@ -7,6 +7,7 @@ import Foundation
 extension DatabaseCommand {
   struct Psql: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "psql",
       abstract: "Runs psql on a database's primary, as its owner.",
       discussion: """
         psql must be installed. It connects through the operator API, so it needs no other port. The password is \

@@ -5,6 +5,7 @@ import ArgumentParser
 extension DatabaseCommand {
   struct Reinit: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "reinit",
       abstract: "Replaces the secondary's data with a full copy of the primary's.",
       discussion: """
         Waits until the database is replicated again. Until then it stays writable, but cannot fail over. The old \

@@ -6,6 +6,7 @@ import Cluster
 extension DatabaseCommand {
   struct Remove: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "remove",
       abstract: "Stops a database and removes it from the cluster, but keeps its data.",
       discussion: """
         Asks for the database's name to be typed. No data is deleted: each node renames the database's directory to \

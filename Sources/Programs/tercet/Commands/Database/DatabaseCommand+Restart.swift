@@ -5,6 +5,7 @@ import ArgumentParser
 extension DatabaseCommand {
   struct Restart: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "restart",
       abstract: "Restarts a database's servers in place, the secondary first.",
       discussion: """
         The primary stays the primary, and its clients are disconnected. Waits until the database is writable again.

@@ -6,6 +6,7 @@ import Cluster
 extension DatabaseCommand {
   struct Status: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "status",
       abstract: "Shows the members of all databases, or of one.",
       discussion: """
         LAG is the primary's WAL that the secondary has not replayed. PENDING RESTART lists the parameters whose new \

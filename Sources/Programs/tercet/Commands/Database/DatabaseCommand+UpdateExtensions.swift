@@ -5,6 +5,7 @@ import ArgumentParser
 extension DatabaseCommand {
   struct UpdateExtensions: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "update-extensions",
       abstract: "Updates a database's extensions to the versions that are installed on its primary's node.",
       discussion: """
         Run it after `tercet db upgrade`, or after you have upgraded an extension's package on both nodes. The \

@@ -5,6 +5,7 @@ import ArgumentParser
 extension DatabaseCommand {
   struct Upgrade: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "upgrade",
       abstract: "Upgrades a database to a new major version of Postgres, and keeps the old data.",
       discussion: """
         Both nodes need the new programs and room for a second copy of the data. After the checks the primary stops, \

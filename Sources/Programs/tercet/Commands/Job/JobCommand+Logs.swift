@@ -6,6 +6,7 @@ import Cluster
 extension JobCommand {
   struct Logs: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "logs",
       abstract: "Shows the output of a job's latest run, or of an earlier one.",
       discussion: """
         The output of the last \(Workloads.runsWithLogs) runs is kept, and that of the last failed one. Exit code 1 if \

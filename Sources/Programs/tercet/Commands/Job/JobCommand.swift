@@ -44,6 +44,7 @@ struct JobCommand: ParsableCommand {
 
   struct Run: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "run",
       abstract: "Starts a run now, and waits for its result.",
       discussion: """
         Refused while another run of the job is waiting or running. Exit code 1 if the run does not succeed.
@@ -74,6 +75,7 @@ struct JobCommand: ParsableCommand {
 
   struct Stop: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "stop",
       abstract: "Stops the runs of a job that are waiting or running.",
       discussion: """
         Their containers are removed, with their logs; on an unreachable node, when it returns. The schedule goes on.
@@ -105,6 +107,7 @@ struct JobCommand: ParsableCommand {
 
   struct History: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "history",
       abstract: "Lists a job's runs, and the due times that were skipped or missed.",
       discussion: """
         The last \(JobState.runsKept) records are kept, and shown oldest first. With --json each is one line.

@@ -6,6 +6,7 @@ import Cluster
 extension VolumeCommand {
   struct Accept: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "accept",
       abstract: "Declares that the files on a node are the volume's valid data.",
       discussion: """
         A node starts no container on a directory that is not the one that the cluster has recorded, and reports \

@@ -6,6 +6,7 @@ import Cluster
 extension VolumeCommand {
   struct Prune: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "prune",
       abstract: "Deletes the copies that moves and restores have set aside.",
       discussion: """
         Lists them and asks first. It never deletes a volume, also not an unused or a kept anonymous one, a restore beside a volume, or a \

@@ -7,6 +7,7 @@ import Support
 extension VolumeCommand {
   struct Remove: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "remove",
       abstract: "Deletes volumes that no service uses any more, on every node.",
       discussion: """
         Lists them and asks first. A volume is deleted with the copies beside it, and a later deploy starts with a new \

@@ -8,6 +8,7 @@ import Quantities
 extension DatabaseCommand {
   struct Copy: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "copy",
       abstract: "Replaces a database's data with a copy of another's, as for staging.",
       discussion: """
         The source is only read. The copy is prepared beside the target, which stays as it is if that fails. Then the \

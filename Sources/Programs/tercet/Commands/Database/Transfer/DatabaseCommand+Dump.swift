@@ -9,6 +9,7 @@ import SystemPackage
 extension DatabaseCommand {
   struct Dump: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "dump",
       abstract: "Writes a consistent dump of a database, with its large objects.",
       discussion: """
         Runs pg_dump on the primary as the owner, while the database serves. This machine needs Postgres' client \

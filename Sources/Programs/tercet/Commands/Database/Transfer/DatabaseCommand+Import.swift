@@ -7,6 +7,7 @@ import SystemPackage
 extension DatabaseCommand {
   struct Import: ClusterCommand {
     static let configuration = CommandConfiguration(
+      commandName: "import",
       abstract: "Loads a dump, or the content of another Postgres server, into an empty database.",
       discussion: """
         Large objects are included, and everything belongs to the database's owner afterwards. The import is one \
