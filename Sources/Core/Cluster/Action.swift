@@ -113,13 +113,14 @@ extension CacheAction {
 /// How an action ended.
 public enum ActionResult: Hashable, Sendable {
   case done
-  /// Done in another way than requested. The message is reported, and the action is not retried.
+  /// The action was done in another way than requested. The message is reported, and the action is not
+  /// retried.
   case replaced(FailureText)
-  /// Done except for the part that the message names, which is retried.
+  /// The action was done except for the part that the message names, which is retried.
   case partial(FailureText)
   /// The driver has evidence that it cannot succeed as asked.
   case refused(FailureText)
-  /// It may have been carried out in part.
+  /// The action has failed. It may have been carried out in part.
   case failed(FailureText)
   /// Nothing was done, because the node lacks the image. That is not a failure.
   case lacksImage

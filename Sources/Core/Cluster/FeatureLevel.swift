@@ -78,7 +78,7 @@ extension FeatureLevel {
 }
 
 extension Intent {
-  /// The level that a program must have to apply it; `first` for every intent that `minimum` knows.
+  /// The level that a program must have to apply the intent; `first` for every intent that `minimum` knows.
   ///
   /// An intent, or a field of one, that is newer than `minimum` gets a case here with the level of its feature. Except
   /// for a raise, such an intent must stay out of the log until the cluster has that level.

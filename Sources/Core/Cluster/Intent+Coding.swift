@@ -5,7 +5,8 @@ extension Proposal: WireRecord {
   public static let blank = Self(request: nil, origin: "", wallClockMilliseconds: 0, intent: .blank)
 
   public mutating func describe(to coder: inout WireCoder) {
-    // It rises when an old program could misread a command that it does not refuse for an unknown field or kind.
+    // The version rises when an old program could misread a command that it does not refuse for an unknown
+    // field or kind.
     coder.version(1, of: "a proposal")
     coder.field(2, &request)
     coder.field(3, &origin)

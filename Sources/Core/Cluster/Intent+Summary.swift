@@ -5,7 +5,7 @@ extension Intent {
   /// characters.
   public var summary: String { rule.summary().asOneLine(atMost: Self.maximumSummaryLength) }
 
-  /// In Unicode scalars.
+  /// The longest summary, in Unicode scalars.
   public static let maximumSummaryLength = 200
 
   static func summary(of purges: [Purge]) -> String {
@@ -40,7 +40,7 @@ extension Intent {
 }
 
 extension Stack {
-  /// Such as `example (web ×2 from 3f1c07a9, agent everywhere, database shop)`.
+  /// A summary, such as `example (web ×2 from 3f1c07a9, agent everywhere, database shop)`.
   var summary: String {
     let serviceParts = services.map { service in
       guard let build = builds.last(where: { $0.describes(service.template) }) else { return service.summary }
@@ -87,7 +87,8 @@ extension Array {
 }
 
 extension String {
-  /// Truncated, and without control characters, so that a line of the history cannot control a terminal.
+  /// The text, truncated, and without control characters, so that a line of the history cannot control a
+  /// terminal.
   fileprivate func asOneLine(atMost limit: Int) -> String {
     // The fast path: nearly all summaries are short, printable ASCII.
     if utf8.count <= limit, allBytes({ 0x20...0x7E ~= $0 }) { return self }

@@ -7,12 +7,12 @@ public indirect enum Observation: Hashable, Sendable {
   /// The anonymous volumes of the node's tasks, and the kept ones. A container's volumes are observed no later than the
   /// container, and their release no later than the end of `Action.removeTask`. There are none before the first.
   case anonymousVolumes([AnonymousVolume])
-  /// See `Report.memoryLimitBytes`.
+  /// The memory limit: see `Report.memoryLimitBytes`.
   case memoryLimit(bytes: Int64)
   case database(DatabaseObservation)
   /// The steps of the node's `VolumePlan`.
   case volumes([VolumeStepReport])
-  /// One for each of `VolumePlan.watched` that the node could look at.
+  /// One sighting for each of `VolumePlan.watched` that the node could look at.
   case volumeMarks([VolumeSighting])
   /// All mounts of shared volumes on the node, at most one for each volume; sorted by source. The driver observes the
   /// result of `Action.mount` and `Action.unmount` before the action ends.

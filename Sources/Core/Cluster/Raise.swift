@@ -4,13 +4,14 @@
 /// each at the place in `State.runPasses` where its resource has its pass, and within a stage by level.
 struct Raise {
   let former: FeatureLevel
-  /// Equal to `former` if the cluster had the level already.
+  /// The new level, equal to `former` if the cluster had the level already.
   let new: FeatureLevel
 
   func crosses(_ level: FeatureLevel) -> Bool { former < level && level <= new }
 
-  /// Whether it crosses the level, or is a later raise at which the releases up to 0.6.0 repeated that level's migration.
-  /// Their logs replay to the same state only with the repetitions that could change something.
+  /// Whether the raise crosses the level, or is a later raise at which the releases up to 0.6.0 repeated that
+  /// level's migration. Their logs replay to the same state only with the repetitions that could change
+  /// something.
   func crossesOrRepeats(_ level: FeatureLevel) -> Bool {
     crosses(level) || level <= new && new < .migratesOnce
   }

@@ -136,7 +136,7 @@ extension CacheReport: WireRecord {
     coder.field(3, &position)
     coder.field(4, &bans)
     coder.field(5, &counts)
-    // Stored plus one, so that position 0 differs from nil.
+    // The position is stored plus one, so that position 0 differs from nil.
     let after = coder.value(6, settled.map { $0 + 1 } ?? 0)
     settled = after == 0 ? nil : after - 1
     coder.field(7, &gap)

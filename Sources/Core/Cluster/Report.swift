@@ -3,17 +3,17 @@ public import Raft
 /// The soft state that a node sends to all managers outside the log. It is rebuilt after a restart.
 public struct Report: Hashable, Sendable {
   @Indirect public var description: NodeDescription
-  /// Identifies the reporting process: after a restart the sequence begins again.
+  /// A number that identifies the reporting process: after a restart the sequence begins again.
   public var process: UInt64
-  /// Rises with each report of one process.
+  /// The sequence rises with each report of one process.
   public var sequence: UInt64
   public var appliedIndex: Index
-  /// Sorted by task.
+  /// The tasks' reports, sorted by task.
   public var tasks: [TaskReport] = []
   public var databases: [DatabaseObservation] = []
   /// The databases' positions that the log does not have yet.
   public var acknowledged: [AcknowledgedPosition] = []
-  /// Sorted by name.
+  /// The caches' reports, sorted by name.
   public var caches: [CacheReport] = []
   /// The node's problems. The leader adds those of its controllers.
   public var problems: [Problem] = []
@@ -23,7 +23,7 @@ public struct Report: Hashable, Sendable {
   public var pullingImages: [String]?
   /// The keys of the images whose pull or launch failed recently through a fault of the node; sorted.
   public var refusedImages: [String] = []
-  /// As in `Observation.oneOffs`.
+  /// The one-off tasks, as in `Observation.oneOffs`.
   public var oneOffs: [TaskID] = []
   /// The digests of the `HTTPChallenge`s that the node's load balancer has accepted.
   public var challenges: [UInt64] = []
@@ -32,18 +32,18 @@ public struct Report: Hashable, Sendable {
   public var volumeSteps: [VolumeStepReport] = []
   public var markedVolumes: [VolumeConfirmation] = []
   public var sharedMounts: [MountObservation] = []
-  /// Those of the services that pass them on: see `ServiceState.passesOnVolumes`.
+  /// The anonymous volumes of the services that pass them on: see `ServiceState.passesOnVolumes`.
   public var anonymousVolumes: [AnonymousVolume] = []
   /// The container engine does not answer, so `tasks` may be out of date.
   public var lacksEngine = false
   /// The process has just started and has not asked the engine yet, so `tasks` lacks the orphans.
   public var awaitsEngine = false
-  /// Nil if the node has no part in the cluster network.
+  /// The network's report, or nil if the node has no part in the cluster network.
   @Indirect public var network: NetworkReport?
-  /// Nil if the node does not probe the outside, or has no result yet.
+  /// The result of the outside probe, or nil if the node does not probe the outside, or has no result yet.
   public var outside: OutsideReport?
   public var ingresses: [IngressReport] = []
-  /// See `NodeDescription.guardKey`. Empty without an ingress.
+  /// The node's guard key: see `NodeDescription.guardKey`. Empty without an ingress.
   public var guardKey: [UInt8] = []
   /// The managers that this manager does not hear; sorted. Nil for a worker, and until it has listened for long enough.
   public var unheard: [String]?

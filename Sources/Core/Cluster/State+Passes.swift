@@ -94,7 +94,7 @@ extension State {
 extension Intent {
   fileprivate var isRecovery: Bool { if case .recovery = self { true } else { false } }
 
-  /// Whether it may change tasks or the labels of their services.
+  /// Whether the intent may change tasks or the labels of their services.
   fileprivate var movesTasks: Bool {
     switch self {
     case .deploy, .edit, .remove, .assign, .done, .failed, .job, .release, .handOver: true
@@ -102,7 +102,8 @@ extension Intent {
     }
   }
 
-  /// False for the frequent intents that change no object, which spares the state a copy.
+  /// Whether the intent may change an object. It is false for the frequent intents that change none, which
+  /// spares the state a copy.
   var mayChangeObjects: Bool {
     switch self {
     case .purge, .cachePositions, .elapsed, .assign, .databaseChange(_, .acknowledged): false

@@ -18,7 +18,7 @@ public struct State: Hashable, Sendable {
   /// The number of recoveries from a lost majority. Each one reuses the indices of lost entries.
   /// Invariant: it never falls.
   public internal(set) var recoveries: UInt64 = 0
-  /// Invariant: each is stored under its name.
+  /// Invariant: each node is stored under its name.
   public internal(set) var nodes = NodeMap()
   /// The stacks' names. Their services and databases are in the maps below.
   /// Invariant: sorted, and it lists the stack of every service, database, secret, certificate, purger,
@@ -30,80 +30,82 @@ public struct State: Hashable, Sendable {
   /// Invariant: a task's service and revision are kept, and its node is known unless it is done. It is placed
   /// on a node that takes tasks and has its data, and changes only by ending.
   public internal(set) var tasks = TaskMap()
-  /// See `OneOffChange`.
+  /// The one-off tasks: see `OneOffChange`.
   /// Invariant: each has slot 0, and an ID that no task has.
   public internal(set) var oneOffs = TaskMap()
-  /// One for each service that is a job.
+  /// One entry for each service that is a job.
   public internal(set) var jobs = JobMap()
-  /// By name.
+  /// The local volumes, by name.
   /// Invariant: a volume names only known nodes, each as one home, and no epoch that it has not issued.
   public internal(set) var localVolumes = LocalVolumeMap()
-  /// Empty from `FeatureLevel.locatesVolumes`.
+  /// The volume records, which are empty from `FeatureLevel.locatesVolumes`.
   /// Invariant: a record names only known nodes, and has a service unless it is unused.
   public internal(set) var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
-  /// By `stack/volume`.
+  /// The volumes, by `stack/volume`.
   /// Invariant: each is stored under its name, and has a run or awaits a restore only if it has `backup`.
   public internal(set) var volumes = VolumeMap()
-  /// By source.
-  /// Invariant: each is in a database of its stack, which lists its store. Exactly the mounts of those in force are shared.
+  /// The shared volumes, by source.
+  /// Invariant: each is in a database of its stack, which lists its store. Exactly the mounts of those in
+  /// force are shared.
   public internal(set) var sharedVolumes = SharedVolumeMap()
   /// The running or the last move of each service.
   /// Invariant: a running move's services are pinned to its `from`.
   public internal(set) var volumeMoves = SortedMap<ServiceName, VolumeMove>()
-  /// Those that run, and the last that have ended.
+  /// The batches that run, and the last that have ended.
   public internal(set) var batches: [DataBatch] = []
-  /// By `stepID`.
+  /// The stale copies, by `stepID`.
   public internal(set) var staleCopies = SortedMap<String, StaleCopy>()
-  /// See `VolumeChange.hold`. Sorted.
+  /// The held stacks, sorted: see `VolumeChange.hold`.
   public internal(set) var heldStacks: [String] = []
-  /// By stack, unless the owner is `unnamed`.
+  /// The owners of the holds, by stack, unless the owner is `unnamed`.
   var holdOwners = SortedMap<String, HoldOwner>()
-  /// By `ClusterOperation.Deadline.key`.
+  /// The elapsed times, by `ClusterOperation.Deadline.key`.
   var elapsedTimes = SortedMap<String, Duration>()
   /// The number of the last operation of a kind and subject that succeeded, if its resource does not record that.
   var completions = SortedMap<String, UInt64>()
   /// The node of each task that an operation has stopped, until it has a successor. See `returnNodes(of:)`.
   var vacatedNodes = SortedMap<ServiceName, Vacancies>()
-  /// By stack, removed ones included.
+  /// The records, by stack, removed ones included.
   /// Invariant: a record is never removed.
   var stackRecords = SortedMap<String, StackRecord>()
-  /// Sorted. See `allReservedImages`.
+  /// The reserved images, sorted. See `allReservedImages`.
   var reservedImages: [ReservedImage] = []
-  /// By stack.
+  /// The registry logins, by stack.
   public internal(set) var registryLogins = SortedMap<String, StackLogins>()
-  /// By stack.
+  /// The builds, by stack.
   var stackBuilds = SortedMap<String, StackBuilds>()
-  /// In a rehearsal: see `recoveredKeys(in:)`. Sorted.
+  /// The sorted hashes of the recovered keys in a rehearsal: see `recoveredKeys(in:)`.
   var recoveredHashes: [UInt64] = []
   /// Invariant: a database's epoch is above that of a removed one of its name.
   public internal(set) var databases = DatabaseMap()
   /// Invariant: a database that goes leaves an epoch above its last, which never falls.
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
-  /// Oldest first.
+  /// The former logins, oldest first.
   public internal(set) var formerLogins: [FormerLogin] = []
-  /// Those whose updates have not ended.
+  /// The groups whose updates have not ended.
   public internal(set) var groups: [DeployGroup] = []
   /// The services that each stack's last deploy has updated, with their revisions from before it.
   var lastUpdates: [ServiceRevision] = []
   /// Invariant: every version that a kept revision mounts is kept.
   public internal(set) var secrets = SecretMap()
-  /// By kind and name, such as `network public`.
+  /// The objects' labels, by kind and name, such as `network public`.
   var objectLabels = SortedMap<String, ObjectLabels>()
-  /// By `ObjectName.key`.
+  /// The objects' records, by `ObjectName.key`.
   /// Invariant: a change of a service raises its version.
   var objectRecords = ObjectRecordMap()
-  /// By `stack/name`.
+  /// The certificates, by `stack/name`.
   public internal(set) var certificates = CertificateMap()
   var spareCertificates: [SpareCertificate] = []
-  /// Invariant: exactly the caches that nodes describe, and the unfinished tasks of cache services.
+  /// Invariant: the map has exactly the caches that nodes describe, and the unfinished tasks of cache
+  /// services.
   public internal(set) var caches = SortedMap<String, Cache>()
   public internal(set) var purges = PurgeQueue()
-  /// By stack.
+  /// The purgers, by stack.
   public internal(set) var purgers = SortedMap<String, Purger>()
-  /// By stack.
+  /// The ingresses, by stack.
   /// Invariant: an address belongs to one ingress, and is outside the cluster network.
   public internal(set) var ingresses = IngressMap()
-  /// Nil until an operator enables it.
+  /// The cluster network, or nil until an operator enables it.
   @Indirect public internal(set) var network: ClusterNetwork?
   public internal(set) var access = Access()
   @Indirect public internal(set) var clusterBackup = ClusterBackup()

@@ -3,13 +3,13 @@ public import Timing
 
 /// The controllers' timeouts. They only bound waiting; none decides who may write.
 public struct ControlSettings: Hashable, Sendable {
-  /// See `tolerating(_:)`.
+  /// The tolerance: see `tolerating(_:)`.
   public private(set) var tolerance = Tolerance.shortest
   /// A manager that is silent for so long gets no new role, but keeps those that it has.
   public private(set) var suspectAfter = Tolerance.shortest.duration
   /// Whether the node's configuration sets `nodeLostAfter`, which then wins over the tolerance.
   public var overridesNodeLost = false
-  /// Likewise for `databaseFailoverAfter`.
+  /// Whether the node's configuration sets `databaseFailoverAfter`, which then wins over the tolerance.
   public var overridesFailover = false
   /// A node that is silent for so long is lost, and its tasks are replaced.
   public var nodeLostAfter = Tolerance.shortest.nodeLostAfter

@@ -7,7 +7,7 @@ public import Raft
 
 /// The input of one controller pass.
 public struct ControllerInput: Sendable {
-  /// On the heap, because the scheduler and each plan hold the input.
+  /// The state is on the heap, because the scheduler and each plan hold the input.
   @Indirect public var state: State
   /// The last report of each node, by node.
   public var reports: SortedMap<String, Report>
@@ -29,12 +29,12 @@ public struct ControllerInput: Sendable {
   public var leader = ""
   /// Whether the pass evaluates its assertions: see `Controllers.failedAssertion`.
   public var checksAssertions = false
-  /// Built at the start of a pass.
+  /// The index is built at the start of a pass.
   var index = TaskIndex.empty
   var cut: ZoneCut?
   /// The nodes that have not heard the leader for `databaseManagerGrace`.
   var longDeaf: [String] = []
-  /// See `Controllers.nodesWithFailedBalancer`.
+  /// The nodes whose load balancer has failed: see `Controllers.nodesWithFailedBalancer`.
   var failedBalancers: [String] = []
 
   public init(
@@ -80,10 +80,10 @@ public struct ControllerInput: Sendable {
     silence(of: node) < limit ? reports[node] : nil
   }
 
-  /// See `TaskIndex.engineless`.
+  /// The nodes without an engine: see `TaskIndex.engineless`.
   var engineless: [String] { index.engineless }
 
-  /// See `TaskIndex.phase(of:)`.
+  /// The task's phase: see `TaskIndex.phase(of:)`.
   func phase(of task: DesiredTask) -> TaskReport.Phase? { index.phase(of: task) }
 
   /// The copies on the nodes that were heard within `limit`.

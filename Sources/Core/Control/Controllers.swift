@@ -8,7 +8,7 @@ public import Timing
 /// flight is proposed twice.
 public struct Controllers: Hashable, Sendable {
   private let configured: ControlSettings
-  /// With the tolerance of the last pass.
+  /// The settings, with the tolerance of the last pass.
   public private(set) var settings: ControlSettings
   /// Problems that block progress, sorted by message.
   public private(set) var problems: [Problem] = []
@@ -23,7 +23,7 @@ public struct Controllers: Hashable, Sendable {
   var failingPlacements = FailingPlacements()
   /// The `ControllerInput.leaderlessUntil` for which the log has an outage of every service that a job observes.
   var recordedLeaderless: Instant?
-  /// By database.
+  /// The flap dampers, by database.
   var flapDampers = SortedMap<String, FlapDamper>()
   var outsideMoves = SortedMap<String, OutsideMoves>()
   /// The stacks whose ingress was about to move again after a failover.

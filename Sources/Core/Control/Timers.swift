@@ -78,12 +78,12 @@ enum Condition: Hashable, Comparable, Sendable {
   case ingressMayMove(stack: String, generation: UInt64)
   /// Another node is fitter, and visitors may not reach the holder at all.
   case ingressUnreached(stack: String, generation: UInt64)
-  /// No node is.
+  /// No node is fitter than the holder.
   case ingressSteady(stack: String, generation: UInt64)
   /// No other guard hears that of the holder.
   case ingressUnheard(stack: String)
   case ingressRequested(stack: String)
-  /// Its holder is drained and another node could take it, while a job has to follow the holder.
+  /// The ingress's holder is drained and another node could take it, while a job has to follow the holder.
   case ingressLeaving(stack: String, generation: UInt64)
   /// The jobs of the move have succeeded.
   case ingressRerouted(stack: String, generation: UInt64)
@@ -109,7 +109,7 @@ enum Condition: Hashable, Comparable, Sendable {
 struct Timers: Hashable, Sendable {
   private struct Timer: Hashable, Sendable {
     let since: Instant
-    /// In the current pass.
+    /// Whether the timer was read in the current pass.
     var wasAsked = true
   }
 

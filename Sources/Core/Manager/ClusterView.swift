@@ -8,7 +8,7 @@ public struct ClusterView: Sendable {
   public var node: String
   public var leadership: Leadership
   public var commitIndex: Index
-  /// In the order of their identities.
+  /// The managers, in the order of their identities.
   public var managers: [ManagerStatus]
   public var state: State
   /// The last report of each node that has sent one, with its age; sorted by node.
@@ -36,19 +36,19 @@ public struct ClusterView: Sendable {
     public var id: NodeID
     public var name: String
     public var zone: String
-    /// It was heard from within the time after which a node counts as lost.
+    /// Whether the manager was heard from within the time after which a node counts as lost.
     public var isReachable: Bool
-    /// As it last reported; nil before it ever did.
+    /// The applied index, as the manager last reported it; nil before it ever did.
     public var appliedIndex: Index?
-    /// Why it is running but not participating, and the remedy; nil if there is no known problem.
+    /// Why the manager is running but not participating, and the remedy; nil if there is no known problem.
     public var diagnostic: String?
     /// The diagnostic is about a return from an older state of its disk.
     public var isReverted: Bool
-    /// False for a learner.
+    /// Whether the manager votes; false for a learner.
     public var isVoter: Bool
     /// A learner that has finished joining, and votes once there are three managers.
     public var isSpare: Bool
-    /// Its address, if it joined an existing cluster.
+    /// The manager's address, if it joined an existing cluster.
     public var address: String?
 
     public init(
@@ -71,7 +71,7 @@ public struct ClusterView: Sendable {
 
   public struct ReceivedReport: Hashable, Sendable {
     public var report: Report
-    /// Since it was received.
+    /// The time since the report was received.
     public var age: Duration
 
     public init(report: Report, age: Duration) {

@@ -30,14 +30,16 @@ extension Manager {
     decide(.raise(level), at: now, into: &effects)
   }
 
-  /// Nil if a manager was not heard recently: it may have been downgraded.
+  /// The level that all managers understand, or nil if a manager was not heard recently: it may have been
+  /// downgraded.
   private func understoodByAll(at now: Instant) -> FeatureLevel? {
     let members = raft.membership.members
     let levels = members.compactMap { understood(by: $0, at: now) }
     return levels.count == members.count ? levels.min() : nil
   }
 
-  /// Nil until a majority of the voters supports the minimum. The other managers exit when they apply the raise.
+  /// The first operable level, or nil until a majority of the voters supports the minimum. The other managers
+  /// exit when they apply the raise.
   ///
   /// An upgraded cluster stops at the minimum, because a missing manager may return with the previous release. A new
   /// cluster has no such past, and begins at the highest level that its managers have announced.
@@ -76,7 +78,7 @@ extension Manager {
     stepRaft(.transfer(to: heir.id), at: now, into: &effects)
   }
 
-  /// Nil unless the manager has announced its level recently.
+  /// The level that the manager understands, or nil unless the manager has announced its level recently.
   private func understood(by id: NodeID, at now: Instant) -> FeatureLevel? {
     if id == configuration.id { return configuration.featureLevel }
     guard let said = contact.levels[id], now - said.lastHeard < configuration.control.nodeLostAfter else {

@@ -159,7 +159,7 @@ extension Manager {
     return false
   }
 
-  /// See `Report.unheard`. After a start or a pause of this process, the silence may be its own.
+  /// The value for `Report.unheard`. After a start or a pause of this process, the silence may be its own.
   @inline(never)  // See `anchor`.
   private func unheardManagers(at now: Instant) -> [String]? {
     let control = configuration.control

@@ -21,10 +21,10 @@ public struct Manager: Sendable {
   var contact: Contact
   package var reporting: Reporting
   var reportFrames = ReportFrames()
-  /// Nil unless this manager leads.
+  /// The leader's state, or nil unless this manager leads.
   var leading: Leading?
   var leaderBackoff = LeaderBackoff()
-  /// Every manager keeps it, because any of them may lead before it is over.
+  /// Every manager keeps the grace period, because any of them may lead before it is over.
   var upgradeGrace: UpgradeGrace?
   var reconciler: Reconciler
   var changes = Changes(needsPass: true)
@@ -59,7 +59,7 @@ public struct Manager: Sendable {
     reconciler = Reconciler(node: configuration.node.name, cluster: configuration.cluster)
   }
 
-  /// To be called once, before the first step: hands over what was restored.
+  /// Hands over the restored state. Call this once, before the first step.
   public mutating func start(at now: Instant, into effects: inout [Effect]) {
     var raftEffects: [Raft.Effect] = []
     raft.start(into: &raftEffects)
@@ -144,7 +144,7 @@ public struct Manager: Sendable {
   @inline(never)  // See `anchor`.
   var control: ControlSettings { configuration.control.tolerating(state.settings.toleranceInForce) }
 
-  /// Neither halted nor quarantined.
+  /// Whether the manager is neither halted nor quarantined.
   var takesPart: Bool { haltReason == nil && managers.acquaintances.refusal == nil }
 
   /// The settings follow from the state and the observations, so they change only together with `needsPass`.
@@ -254,8 +254,8 @@ public struct Manager: Sendable {
     contact.hasBeenCurrent = true
   }
 
-  /// Half the limit: the leader counts from this node's last message, and the node trusts the leader for a
-  /// while after that.
+  /// The threshold is half the limit: the leader counts from this node's last message, and the node trusts
+  /// the leader for a while after that.
   private func isAway(at now: Instant) -> Bool {
     (now - contact.confirmedAt) * 2 >= configuration.control.nodeLostAfter
   }

@@ -23,7 +23,7 @@ extension PeerMessage {
     case raft = 1
     case propose, overloaded, report, identity, introduction, understands
 
-    /// Of a frame that was encoded by this program, without reading the rest; nil for any other.
+    /// The kind of a frame that was encoded by this program, without reading the rest; nil for any other.
     package init?(of frame: [UInt8]) {
       guard let tag = frame.first else { return nil }
       self.init(rawValue: tag >> 3)
@@ -43,14 +43,15 @@ extension PeerMessage {
     frame(.report) { report.describe(to: &$0, memos: &memos) }
   }
 
-  /// Nil leaves the frame to `init(decoding:)`: it is of another kind, malformed, or from another version.
+  /// The Raft message in the frame. Nil leaves the frame to `init(decoding:)`: it is of another kind,
+  /// malformed, or from another version.
   package static func message(in frame: [UInt8]) -> Message? {
     var message = Message.blank
     guard read(frame, .raft, { message.describe(to: &$0) }) else { return nil }
     return consume message
   }
 
-  /// Nil leaves the frame to `init(decoding:)`.
+  /// The report in the frame. Nil leaves the frame to `init(decoding:)`.
   package static func report(in frame: [UInt8], memos: inout Report.Memos) -> Report? {
     var report = Report.blank
     return read(frame, .report) { report.describe(to: &$0, memos: &memos) } ? report : nil

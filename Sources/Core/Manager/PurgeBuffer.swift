@@ -28,7 +28,7 @@ struct PurgeBuffer: Sendable {
   static let longestWait = Duration.milliseconds(5)
   /// Different purges of one entry, unless one request alone has more.
   static let maximumPerEntry = 2_000
-  /// Bytes of the texts of one entry, unless one request alone has more.
+  /// The most bytes of the texts of one entry, unless one request alone has more.
   static let maximumEntryBytes = 256 << 10
   /// Purges that wait at one manager, and bytes of their texts; more are refused.
   static let capacity = 50_000

@@ -14,7 +14,7 @@ package enum DecimalNumber {
     return parts / divisor
   }
 
-  /// `+1.5e3` as `1500`; any other text as it is.
+  /// Writes `+1.5e3` as `1500`, and any other text as it is.
   private static func plainDecimal(_ text: Substring) -> Substring {
     let number = text.dropFirst(text.hasPrefix("+") ? 1 : 0)
     let halves = number.split(omittingEmptySubsequences: false) { $0 == "e" || $0 == "E" }

@@ -17,9 +17,10 @@ struct ReadQueue: Hashable, Sendable {
     let round: UInt64
   }
 
-  /// Ascending by round.
+  /// The waiting reads, ascending by round.
   private(set) var waiting: [Waiting] = []
-  /// Asked before an entry of the leader's term was committed: until then the commit index may lag (8).
+  /// The reads that were asked before an entry of the leader's term was committed: until then the commit
+  /// index may lag (8).
   private(set) var early: [Asker] = []
 
   var isEmpty: Bool { waiting.isEmpty && early.isEmpty }
@@ -64,7 +65,7 @@ struct ReadQueue: Hashable, Sendable {
 /// the next.
 struct ForwardedReads: Hashable, Sendable {
   struct Question: Hashable, Sendable {
-    /// New for every question, also across restarts: an old answer must not fit a new question.
+    /// The number is new for every question, also across restarts: an old answer must not fit a new question.
     let number: UInt64
     let tokens: [UInt64]
     var repeatAt: Instant

@@ -5,7 +5,7 @@ public enum Role: Hashable, Sendable {
   case preCandidate
   case candidate
   case leader
-  /// Stopped for good, with the reason.
+  /// Raft has stopped for good, with the reason.
   case halted(reason: String)
 }
 
@@ -22,7 +22,7 @@ public struct MemberStatus: Hashable, Sendable {
     /// Where its log agrees with the leader's is being found out.
     case probing
     case replicating
-    /// It needs entries that are compacted away and is receiving a snapshot.
+    /// The follower needs entries that are compacted away and is receiving a snapshot.
     case receivingSnapshot
   }
 }

@@ -76,7 +76,7 @@ struct Attempts: Sendable {
     failures.isEmpty ? nil : failures[action.retryKey].flatMap { $0.holdsBack(action) ? $0.retryAt : nil }
   }
 
-  /// Likewise, whatever the action.
+  /// The time of the next retry under the key, whatever the action.
   func retryTime(of retryKey: Action.RetryKey) -> Instant? { failures[retryKey]?.retryAt }
 
   /// The number of consecutive failures under the action's retry key.
@@ -90,7 +90,7 @@ struct Attempts: Sendable {
     isUnderWay(target) && !failures.keys.contains { $0.target == target }
   }
 
-  /// The newest action under way on it.
+  /// The newest action under way on the target.
   func action(on target: Action.Target) -> Action? { newest[target].flatMap { underWay[$0]?.action } }
 
   /// A part of each action under way.

@@ -18,7 +18,7 @@ struct Notices: Sendable {
 
   var isEmpty: Bool { notices.isEmpty }
 
-  /// For operators, a line each.
+  /// The problems for operators, a line each.
   var problems: [(Action.Target, FailureText)] {
     notices.map { target, notice in
       (target, notice.message + (notice.count > 1 ? " (\(notice.count) times)" : ""))

@@ -11,7 +11,7 @@ struct SharedExcerpt: Equatable, Sendable {
 
 /// The inputs of one reconcile pass, besides the state. `Reconciler.reconcile` describes them.
 struct Pass {
-  /// Of the state, for results that a `Memo` keeps.
+  /// The excerpt of the state, for results that a `Memo` keeps.
   let excerpt: SharedExcerpt
   let others: [Report]
   var facts: LocalFacts
@@ -26,15 +26,15 @@ struct Pass {
 
 /// The facts that one resource of a node needs from another, as of the start of a pass or a report.
 struct LocalFacts {
-  /// Nil while the container engine cannot be seen.
+  /// The containers, or nil while the container engine cannot be seen.
   var containers: [ContainerObservation]?
   /// The containers as they were before the engine stopped answering.
   var lastContainers: [ContainerObservation]?
-  /// See `LocalTask.Stage.isAvoided`.
+  /// The avoided tasks: see `LocalTask.Stage.isAvoided`.
   var avoidedTasks: [TaskID] = []
   /// The ports on which only some of a service's tasks listen.
   var portSplits = SortedMap<ServiceName, [PortSurvey.Split]>()
-  /// See `TaskReport.awaitsPorts`.
+  /// The tasks that wait for a port: see `TaskReport.awaitsPorts`.
   var tasksAwaitingPorts: [TaskID] = []
   /// The tasks whose containers are being created.
   var launching: [TaskID] = []
@@ -46,7 +46,7 @@ struct LocalFacts {
   /// The node's database servers.
   var databases: [DatabaseObservation] = []
   var volumeSteps: [VolumeStepReport] = []
-  /// Nil until the driver has looked.
+  /// The node's mounts of shared volumes, or nil until the driver has looked.
   var sharedMounts: [MountObservation]?
   /// Why the node cannot mount a shared volume, by its source.
   var mountRefusals = SortedMap<String, FailureText>()

@@ -14,19 +14,19 @@ package struct Reconciler: Sendable {
   private var mounts: MountReconciler
   private var databases: DatabaseReconciler
   private var backupTurns: BackupTurns
-  /// It starts no actions: the load balancer gets its plan with the driver settings.
+  /// This reconciler starts no actions: the load balancer gets its plan with the driver settings.
   private var holds: RequestHolds
   private var hasHoldNews = false
-  /// The manager reaches it directly on the purge path, which must not wake the other resources.
+  /// The manager reaches this reconciler directly on the purge path, which must not wake the other resources.
   package var caches: CacheReconciler
-  /// Only reported: the leader acts on it.
+  /// The result of the outside probe is only reported: the leader acts on it.
   private var outside: OutsideReport?
   private var isShuttingDown = false
   private var hostProblems: [Problem] = []
   private var slowness: [Problem] = []
   private var receiverProblems: [Problem] = []
 
-  /// As the drivers were last told.
+  /// The settings, as the drivers were last told.
   private var driverSettings = DriverSettings()
   private var excerpts = Memo<StateExcerpt, SharedExcerpt>()
   private var nextID: ActionID = 1
@@ -144,7 +144,7 @@ package struct Reconciler: Sendable {
 
   /// The consequences of a finished action.
   package struct Ending {
-    /// Only the caches need a pass.
+    /// Whether only the caches need a pass.
     package var concernsCachesAlone = true
     /// The failure, unless it repeats the previous one.
     package var event: ClusterEvent?
@@ -165,7 +165,7 @@ package struct Reconciler: Sendable {
     return Ending()
   }
 
-  /// Returns whether anything changed.
+  /// Takes an observation, and returns whether anything changed.
   package mutating func observe(_ observation: Observation, at now: Instant) -> Bool {
     if case .outside(let result) = observation {
       defer { outside = result }

@@ -14,7 +14,7 @@ protocol ResourceReconciler: Sendable {
   /// Compares desired with observed state and appends every action that is needed. `attempts` holds back those that are
   /// under way or have just failed.
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action])
-  /// Called with this resource's own actions only.
+  /// This is called with this resource's own actions only.
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant)
   mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts)
 
@@ -34,7 +34,7 @@ extension ResourceReconciler {
   static func supersedes(_ action: Action, _ underWay: Action) -> Bool { false }
   mutating func didStart(_ action: Action, at now: Instant) {}
 
-  /// One reconcile pass.
+  /// Runs one reconcile pass.
   mutating func run(_ pass: Pass, _ state: State, into batch: inout ActionBatch) {
     attempts.notices.forget(at: pass.now)
     var desired: [Action] = []

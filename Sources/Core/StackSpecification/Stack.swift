@@ -5,20 +5,20 @@ public import Timing
 /// The content of one stack file: services and databases that are deployed together.
 public struct Stack: Hashable, Codable, Sendable {
   public var name: String
-  /// Sorted by name.
+  /// The services, sorted by name.
   public var services: [Service]
-  /// Sorted by name.
+  /// The databases, sorted by name.
   public var databases: [DatabaseSpecification]
   public var images: StackImages?
   public var purger: Purger?
   public var ingress: Ingress?
   /// The secrets and configs that the file defines, sorted; nil if there are none.
   public var secrets: [SecretDefinition]?
-  /// Sorted by name; nil if there are none.
+  /// The certificates, sorted by name; nil if there are none.
   public var certificates: [CertificateSpecification]?
-  /// Those with `x-backup` or `x-disposable`, sorted by name; nil if there are none.
+  /// The volumes with `x-backup` or `x-disposable`, sorted by name; nil if there are none.
   public var volumes: [VolumeSpecification]?
-  /// Those with `x-shared`, sorted by name; nil if there are none.
+  /// The volumes with `x-shared`, sorted by name; nil if there are none.
   public var sharedVolumes: [SharedVolumeSpecification]?
   /// True if the stack comes from an export and has replicas with a named volume. An earlier release may have accepted
   /// those without a choice in the file, and a recovery must not fail for that.
@@ -38,11 +38,12 @@ extension Stack {
 
 /// One service of a stack: its container template, replicas, placement and policies.
 public struct Service: Hashable, Codable, Sendable {
-  /// Without the stack's name.
+  /// The service's name, without the stack's name.
   public var name: String
   public var template: TaskTemplate
   public var mode: Mode
-  /// Nil if the stack file has set the number in `mode`. A job and a global service are deployed without it.
+  /// The origin of the number of replicas, or nil if the stack file has set the number in `mode`. A job and a
+  /// global service are deployed without it.
   public var replicaOrigin: ReplicaOrigin?
   public var placement: Placement
   public var restart: RestartPolicy
@@ -50,13 +51,13 @@ public struct Service: Hashable, Codable, Sendable {
   public var rollback: UpdatePolicy
   /// `deploy.labels`: about the service, not on its containers.
   public var labels: [Setting]
-  /// Nil if everything in it has its default.
+  /// The endpoint's settings, or nil if all have their defaults.
   public var endpoint: ServiceEndpoint?
-  /// Nil unless its tasks run to completion, on a schedule or once.
+  /// The job's settings, or nil unless the service's tasks run to completion, on a schedule or once.
   public var job: Job?
-  /// Nil if it has none.
+  /// The update commands, or nil if the service has none.
   public var updateCommands: UpdateCommands?
-  /// The stack's services in its `depends_on`, sorted; nil if there are none.
+  /// The stack's services in this service's `depends_on`, sorted; nil if there are none.
   public var dependencies: [String]?
 
   public enum Mode: Hashable, Codable, Sendable {
@@ -89,18 +90,20 @@ extension Service {
 /// of the service, which is rolled out.
 public struct TaskTemplate: Hashable, Codable, Sendable {
   public var image: String
-  /// Nil when the name was not resolved: each node uses the image of that name that it has, or pulls it.
+  /// The pinned image, or nil when the name was not resolved: each node uses the image of that name that it
+  /// has, or pulls it.
   public var imagePin: ImagePin?
   /// Replaces the image's own entry point; nil keeps it.
   public var entrypoint: [String]?
   /// Replaces the image's own command; nil keeps it.
   public var command: [String]?
-  /// Sorted by name. Values may hold placeholders such as `{{.Node.Address}}`, see `Placeholders`.
+  /// The variables, sorted by name. Values may hold placeholders such as `{{.Node.Address}}`, see
+  /// `Placeholders`.
   public var environment: [Setting] = []
   public var user: String?
   public var workingDirectory: String?
   public var hostname: String?
-  /// On the containers. Sorted by name.
+  /// The containers' labels, sorted by name.
   public var labels: [Setting] = []
   public var mounts: [Mount] = []
   /// Secrets and configs, sorted by target; nil if there are none.
@@ -111,10 +114,10 @@ public struct TaskTemplate: Hashable, Codable, Sendable {
   public var healthcheck: Healthcheck?
   /// How long a container may take to end after the stop signal before it is killed.
   public var stopGracePeriod: Duration = .seconds(10)
-  /// Such as `SIGQUIT`; nil keeps the image's.
+  /// The stop signal, such as `SIGQUIT`; nil keeps the image's.
   public var stopSignal: String?
   public var resources = Resources()
-  /// Run a small init as process 1; nil keeps the engine's default.
+  /// Whether to run a small init as process 1; nil keeps the engine's default.
   public var runsInit: Bool?
   public var isReadOnly = false
   /// Paths, with Docker's options after a colon.
@@ -127,10 +130,10 @@ public struct TaskTemplate: Hashable, Codable, Sendable {
   public var extraHosts: [String] = []
   public var nameServers: [String] = []
   public var logging: Logging?
-  /// Bytes of /dev/shm; nil keeps the engine's default.
+  /// The size of /dev/shm in bytes; nil keeps the engine's default.
   public var sharedMemoryBytes: Int64?
   public var securityOptions: [String] = []
-  /// Nil if everything in it has its default.
+  /// The container's options, or nil if all have their defaults.
   public var options: ContainerOptions?
 }
 
@@ -156,7 +159,7 @@ public struct Mount: Hashable, Codable, Sendable {
   /// The path in the container.
   public var target: String
   public var isReadOnly: Bool
-  /// Nil if everything in it has its default.
+  /// The mount's options, or nil if all have their defaults.
   public var options: MountOptions?
   /// The source is a shared volume in force. The state derives this for the mounts of every stack, so JSON lacks it.
   public var isShared = false
@@ -190,9 +193,10 @@ public struct Port: Hashable, Codable, Sendable {
     case sctp = 2
   }
 
-  /// Inside the container: 1 to 65535.
+  /// The port inside the container: 1 to 65535.
   public var target: Int
-  /// On the zone's machines: 1 to 65535. In a stack that is yet to be deployed, 0 asks the cluster to assign one.
+  /// The port on the zone's machines: 1 to 65535. In a stack that is yet to be deployed, 0 asks the cluster
+  /// to assign one.
   public var published: Int
   public var transport: Transport
   public var mode: Mode
@@ -212,7 +216,8 @@ public struct Port: Hashable, Codable, Sendable {
 
 /// A container's Docker health check.
 public struct Healthcheck: Hashable, Codable, Sendable {
-  /// Docker's form: `["CMD", …]`, `["CMD-SHELL", line]`, or `["NONE"]` to switch the image's own off.
+  /// The test, in Docker's form: `["CMD", …]`, `["CMD-SHELL", line]`, or `["NONE"]` to switch the image's own
+  /// off.
   public var test: [String]
   public var interval: Duration
   public var timeout: Duration
@@ -233,9 +238,9 @@ public struct Healthcheck: Hashable, Codable, Sendable {
 
 /// A task's resource limits and reservations.
 public struct Resources: Hashable, Codable, Sendable {
-  /// Billionths of a processor; 0 is no limit.
+  /// The CPU limit in billionths of a processor; 0 is no limit.
   public var limitNanoCPUs: Int64
-  /// Bytes; 0 is no limit.
+  /// The memory limit in bytes; 0 is no limit.
   public var limitMemoryBytes: Int64
   public var limitProcesses: Int64
   public var reservedNanoCPUs: Int64
@@ -281,7 +286,7 @@ public struct Placement: Hashable, Codable, Sendable {
   public var constraints: [Constraint]
   /// Node labels to spread over, after zones; the most important first.
   public var spread: [String]
-  /// 0 is no limit.
+  /// The most tasks on one node; 0 is no limit.
   public var maximumPerNode: Int
 
   public init(constraints: [Constraint] = [], spread: [String] = [], maximumPerNode: Int = 0) {
@@ -341,7 +346,7 @@ public struct RestartPolicy: Hashable, Codable, Sendable {
   }
 
   public var condition: Condition
-  /// Between two attempts; the first replacement is immediate.
+  /// The delay between two attempts; the first replacement is immediate.
   public var delay: Duration
   /// The number of replacements of one slot before retries stop; 0 is no limit.
   public var maximumAttempts: Int
@@ -371,18 +376,19 @@ public struct RestartPolicy: Hashable, Codable, Sendable {
 }
 
 extension Service {
-  /// Whether it has a published port, a route or a health check, and so is not expected to run to completion.
+  /// Whether the service has a published port, a route or a health check, and so is not expected to run to
+  /// completion.
   public var isServer: Bool {
     !template.ports.isEmpty || !routes.isEmpty || template.healthcheck.map { $0.test != ["NONE"] } == true
   }
 
-  /// Whether one of its tasks that exited is finished, and is not to run again. A server also exits
+  /// Whether one of the service's tasks that exited is finished, and is not to run again. A server also exits
   /// successfully when its machine shuts down, and has to restart afterwards.
   public func isOver(succeeded: Bool) -> Bool {
     succeeded ? runsToCompletion || waitsAfterSuccess : restart.condition == .none
   }
 
-  /// Whether its restart condition says that a task does its work and ends.
+  /// Whether the service's restart condition says that a task does its work and ends.
   public var runsToCompletion: Bool {
     restart.isOver(succeeded: true) && (restart.condition == .none || !isServer)
   }

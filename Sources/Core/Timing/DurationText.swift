@@ -19,7 +19,7 @@ package struct DurationText: CustomStringConvertible, Sendable {
     Unit(name: "min", letters: "m", microseconds: 60 * second, shortest: 120 * second), seconds, millisecond,
   ]
 
-  /// Wider than `Duration`, because a certificate can last longer than 292 years.
+  /// The count is wider than `Duration`, because a certificate can last longer than 292 years.
   private var microseconds: Int128
 
   package init(microseconds: some BinaryInteger) { self.microseconds = Int128(microseconds) }
@@ -40,7 +40,7 @@ package struct DurationText: CustomStringConvertible, Sendable {
     sign + terms.map { "\($0.number) \($0.unit.name)" }.joined(separator: " ")
   }
 
-  /// One word, for a narrow column: `37s`, `2m`, `3d`.
+  /// The duration as one word, for a narrow column: `37s`, `2m`, `3d`.
   package var compact: String { sign + terms.map { $0.number + $0.unit.letters }.joined() }
 
   private var sign: String { microseconds < 0 ? "-" : "" }

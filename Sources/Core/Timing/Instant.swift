@@ -8,12 +8,12 @@ public struct Instant: Hashable, Comparable, Sendable {
   public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
   public static var origin: Instant { Instant(nanoseconds: 0) }
-  /// Later than every point in time: the deadline of something that is not due.
+  /// An instant later than every other: the deadline of something that is not due.
   public static var never: Instant { Instant(nanoseconds: .max) }
 
   public static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
-  /// Saturates at `never`.
+  /// The sum saturates at `never`.
   public static func + (left: Instant, right: Duration) -> Instant {
     let (sum, overflow) = left.nanoseconds.addingReportingOverflow(right.nanoseconds)
     return overflow ? .never : Instant(nanoseconds: sum)

@@ -13,7 +13,7 @@ package struct RetryPolicy<Delay: RetryDelay>: Sendable {
     self.factor = factor
   }
 
-  /// Zero without a failure, `first` after one, and never more than `limit`.
+  /// The delay is zero without a failure, `first` after one, and never more than `limit`.
   package func delay(afterFailures failures: Int) -> Delay {
     guard failures > 0 else { return .zero }
     var delay = min(first, limit)

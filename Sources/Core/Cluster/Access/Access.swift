@@ -21,7 +21,7 @@ public struct Grant: Hashable, Codable, Sendable {
     self.isPrivileged = isPrivileged
   }
 
-  /// Why it is invalid; nil if it is valid.
+  /// Why the grant is invalid; nil if it is valid.
   public var error: String? {
     guard role == .deployer else {
       return stacks.isEmpty && !isPrivileged ? nil : "only a deployer has stacks and privileges"
@@ -32,13 +32,13 @@ public struct Grant: Hashable, Codable, Sendable {
     return stacks.allSatisfy(isValidName) ? nil : "a stack's name has 1 to 63 letters, digits, -, _ or ."
   }
 
-  /// Whether it may change a stack, and read its file and its logs.
+  /// Whether the operator may change a stack, and read its file and its logs.
   public func covers(stack: String) -> Bool { role == .admin || stacks.contains(stack) }
 
-  /// Whether it may become root on the nodes.
+  /// Whether the operator may become root on the nodes.
   public var mayUseHostPrivileges: Bool { role == .admin || isPrivileged }
 
-  /// Such as `deployer of shop, blog`.
+  /// A summary, such as `deployer of shop, blog`.
   public var summary: String {
     guard role == .deployer else { return role.rawValue }
     return "\(isPrivileged ? "privileged " : "")deployer of \(stacks.joined(separator: ", "))"
@@ -68,7 +68,7 @@ public struct JoinToken: Hashable, Sendable {
   /// The SHA-256 of the token's secret, in hexadecimal. The secret itself is never stored.
   public var hash: String
   public var purpose: Purpose
-  /// Milliseconds since 1970.
+  /// The time of expiry, in milliseconds since 1970.
   public var expiresMilliseconds: Int64
   /// The name of the operator who created it.
   public var creator: String
@@ -98,7 +98,7 @@ public struct Redemption: Hashable, Sendable {
   public var request: String
   /// The fingerprint of the public key.
   public var key: String
-  /// Nil for an operator.
+  /// The node that joins, or nil for an operator.
   public var node: ManagerMember?
 
   public init(tokenHash: String, request: String, key: String, node: ManagerMember?) {
@@ -111,16 +111,16 @@ public struct Redemption: Hashable, Sendable {
 
 /// The cluster's operators, workers and join tokens, and their rights.
 public struct Access: Hashable, Sendable {
-  /// By name.
+  /// The operators, by name.
   public internal(set) var operators = SortedMap<String, OperatorRecord>()
-  /// In the order in which they were first seen.
+  /// The keys, in the order in which they were first seen.
   public internal(set) var keys: [OperatorKey] = []
-  /// By hash.
+  /// The join tokens, by hash.
   public internal(set) var tokens = SortedMap<String, JoinToken>()
-  /// Invariant: each has a name and an address of its own, and is not in `removedWorkers`.
+  /// Invariant: each worker has a name and an address of its own, and is not in `removedWorkers`.
   public internal(set) var workers = SortedMap<NodeID, ManagerMember>()
-  /// Sorted.
-  /// Invariant: it only grows.
+  /// The removed workers, sorted.
+  /// Invariant: the list only grows.
   public internal(set) var removedWorkers: [NodeID] = []
   /// The authority's private key in PEM; nil if the managers cannot issue certificates.
   public internal(set) var authorityKey: SecretContent?
@@ -162,7 +162,6 @@ extension NodeID {
   public var isWorker: Bool { rawValue >= Self.firstWorker }
 }
 
-/// A change of `Access`.
 public enum AccessChange: Hashable, Sendable {
   /// Sets an operator's rights, and registers a key if one is given.
   case grant(operator: String, Grant, key: String?)

@@ -190,7 +190,7 @@ public struct Policy {
         "volume \(name) is shared with another stack or bound to the host, which needs a privileged deployer"
     case .deploy(let request):
       let kept = (request.volumes ?? []).filter { $0.backup != nil }.map(\.name)
-      // A privileged deployer has already replaced the `x-backup` of these with `x-shared`.
+      // A privileged deployer has already replaced the `x-backup` of these volumes with `x-shared`.
       let replaced = (request.sharedVolumes ?? []).map(\.source).filter(before.storage.isBeingShared)
       let dropped = before.volumes.specifications(ofStack: stack)?.first {
         $0.backup != nil && !kept.contains($0.name) && !replaced.contains($0.source)
@@ -363,7 +363,7 @@ public struct Policy {
 }
 
 extension Intent {
-  /// The stack that it deploys, or the one service or secret of it.
+  /// The stack that the intent deploys, or the one service or secret of it.
   fileprivate var deployedParts: Stack? {
     if case .deploy(let stack) = self { return stack }
     guard case .edit(let edit) = self else { return nil }
@@ -379,7 +379,7 @@ extension Intent {
 }
 
 extension Proposal {
-  /// Nil if its author is not an operator.
+  /// The operator's name, or nil if the proposal's author is not an operator.
   var operatorName: String? {
     let prefix = "operator/"
     return origin.utf8.starts(with: prefix.utf8) ? String(origin.dropFirst(prefix.count)) : nil

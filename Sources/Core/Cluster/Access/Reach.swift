@@ -1,7 +1,7 @@
 /// The effects of one stack in one state. Those of its services come from `State.runnableVersions`.
 struct Reach {
   struct Item {
-    /// Such as `service web`, for messages.
+    /// The item's subject, such as `service web`, for messages.
     let subject: String
     let key: Key
 
@@ -122,7 +122,7 @@ struct Reach {
 }
 
 extension TaskTemplate {
-  /// Filled in for an imaginary task of the service.
+  /// The template, filled in for an imaginary task of the service.
   fileprivate func filledForSample(of service: ServiceName, labels: [Setting]) -> TaskTemplate {
     filled(
       for: DesiredTask(id: TaskID(1), service: service, slot: 1, node: "node", revision: 1, attempt: 0),

@@ -3,7 +3,7 @@ import WireFormat
 /// An image's name under which a plain deployer may not push, because a stack runs that name with rights that such a
 /// deployer cannot give to a program.
 struct ReservedImage: Hashable, Comparable, Sendable {
-  /// As `ImageName.canonical`.
+  /// The image's name, in the form of `ImageName.canonical`.
   var name: String
   var stack: String
 

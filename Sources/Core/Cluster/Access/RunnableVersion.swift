@@ -1,11 +1,12 @@
 /// A version of a service from which containers can be made without another deploy.
 package struct RunnableVersion {
-  /// The way in which it comes to run.
+  /// The way in which the version comes to run.
   package enum Cause {
     case declared
     /// A failure puts it in force again, with its published ports.
     case automaticRollback
-    /// It still has tasks, or takes the places of a paused rollout. The declared ports stay in force.
+    /// The version still has tasks, or takes the places of a paused rollout. The declared ports stay in
+    /// force.
     case outgoing
     /// `tercet rollback` puts it in force again.
     case requestedRollback

@@ -4,12 +4,13 @@ import WireFormat
 /// The volumes that a stack has mounted. Like the volumes on the nodes, the record outlives the stack.
 struct StackRecord: Hashable, Sendable {
   struct Volume: Hashable, Sendable {
-    /// For a pattern, the prefix that its names share.
+    /// The volume's name or, for a pattern, the prefix that its names share.
     var name = ""
     var isPattern = false
     /// The stack declared a driver or `driver_opts` for it.
     var hasDriver = false
-    /// An admin has deleted it since. A node may have missed that, so it counts for as long as the record stays.
+    /// Whether an admin has deleted the volume since. A node may have missed that, so it counts for as long
+    /// as the record stays.
     var isDeleted = false
 
     /// Whether the two may be the same volume. A pattern without the prefix of the other volume's stack, such
@@ -28,7 +29,7 @@ struct StackRecord: Hashable, Sendable {
   /// The state remembers so many removed stacks. An older record stays only while it withholds a volume or a secret.
   static let maximumRemoved = 1_000
 
-  /// Oldest first.
+  /// The stack's volumes, oldest first.
   private(set) var volumes: [Volume] = []
   /// The entry since which the stack is known to be removed; nil while it is deployed.
   var removedSince: Index?

@@ -16,7 +16,7 @@ public struct BackupPlan: Hashable, Sendable {
 /// The WAL archive of a database whose primary is on this node. The node checks it against the repository.
 public struct ArchiveWork: Hashable, Sendable {
   public var database: String
-  /// Always with a stanza.
+  /// The backup settings, always with a stanza.
   public var settings: BackupSettings
   /// The stanza's last backup succeeded, so the repository must hold one.
   public var expectsBackup = false
@@ -52,7 +52,7 @@ public struct SpoolWork: Hashable, Sendable {
 /// the other's. In a bucket it finds the stanza.
 public struct RepositoryWork: Hashable, Sendable {
   public var database: String
-  /// Always with a stanza.
+  /// The backup settings, always with a stanza.
   public var settings: BackupSettings
   /// The marks that the other members have reported, by node.
   public var marks: [Setting]
@@ -99,7 +99,7 @@ public struct RunWork<Specification: BackupSubject>: Hashable, Sendable {
   public var ownsRepository = false
   /// In a rehearsal, a salvage repairs nothing in the repository.
   public var isReadOnly = false
-  /// `Backups.owners`: this cluster is the first.
+  /// The value of `Backups.owners`, in which this cluster is the first.
   public var owners: [BackupOwner] = []
   public var restoredFrom: RestoreOrigin?
   /// The backup of the last drill that passed. The repository may lack its record of that.
@@ -109,9 +109,9 @@ public struct RunWork<Specification: BackupSubject>: Hashable, Sendable {
   public var target: Specification?
   /// This node has a server of a copy's source with every commit.
   public var hasSourceServer = false
-  /// `DatabaseBackups.neededPoints(of:)`.
+  /// The result of `DatabaseBackups.neededPoints(of:)`.
   public var neededPoints: [RestorePoint] = []
-  /// `DatabaseBackups.newestPoints(of:)`.
+  /// The result of `DatabaseBackups.newestPoints(of:)`.
   public var volumePoints: [VolumePoint] = []
 
   public init(token: String, request: BackupRequest, specification: Specification) {
@@ -160,9 +160,9 @@ extension Backups {
 public struct BackupObservation: Hashable, Sendable {
   /// The token of the run that `progress` and `outcome` belong to; empty if there is none.
   public var token = ""
-  /// For operators, such as `copying files: 40%`.
+  /// The progress for operators, such as `copying files: 40%`.
   public var progress = ""
-  /// Nil while the run goes on.
+  /// The run's outcome, or nil while the run goes on.
   public var outcome: BackupOutcome?
   /// Why the last WAL segment was not archived; nil if it was.
   public var archiveFailure: FailureText?
@@ -177,7 +177,7 @@ public struct BackupObservation: Hashable, Sendable {
   public var conflict: ArchiveConflict?
   /// How many WAL segments from this node's time as the primary still wait for the repository.
   public var spooledSegments = 0
-  /// Why they have waited for minutes.
+  /// Why these segments have waited for minutes.
   public var spoolFailure: FailureText?
   /// The random name that this node has last written into the repository: see `RepositoryWork`.
   public var mark: String?

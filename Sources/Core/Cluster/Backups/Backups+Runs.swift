@@ -3,7 +3,7 @@ import Timing
 // The rules of runs that databases and volumes share.
 
 extension BackupRequest {
-  /// Why it is invalid whatever the state is; nil if it is valid.
+  /// Why the request is invalid whatever the state is; nil if it is valid.
   var diagnostic: String? {
     if isJoint, !isInPlace || source != nil {
       return "only a restore in place can match a volume and its database"

@@ -7,7 +7,8 @@ public import Raft
 /// timeline numbers cannot collide.
 /// A volume's histories are tags in its restic repository, and are called stanzas here too.
 public struct Backups: Hashable, Sendable {
-  /// Nil until a backup begins. No WAL is archived before that, because nothing could use it.
+  /// The generation of backups, or nil until a backup begins. No WAL is archived before that, because nothing
+  /// could use it.
   public var generation: BackupGeneration?
   /// The stanzas of this database's earlier generations, oldest first. They expire after the current one's first backup.
   public var formerStanzas: [String] = []
@@ -45,7 +46,7 @@ public struct Backups: Hashable, Sendable {
   public var isGuest = false
   /// Since when the present history has had no backup; nil once it has one.
   public var awaitedSinceMilliseconds: Int64?
-  /// Only for a volume.
+  /// The restore gap, only for a volume.
   public var gap: RestoreGap?
 
   public init() {}
@@ -68,7 +69,7 @@ public struct BackupGeneration: Hashable, Sendable {
 public struct BackupRequest: Hashable, Sendable {
   public enum Kind: UInt64, Hashable, Sendable, CustomStringConvertible {
     case backup = 0
-    /// Restores into a scratch server, checks it and deletes it.
+    /// A drill restores into a scratch server, checks it and deletes it.
     case drill = 1
     case restore = 2
 
@@ -135,7 +136,7 @@ public struct BackupRun: Hashable, Sendable {
     case waiting = 9
     /// The database's primary makes a restore point.
     case marking = 10
-    /// The same, once more, after the services have stopped.
+    /// The marking is repeated after the services have stopped.
     case lastMarking = 11
     /// The volume's restored data waits for the database's.
     case staged = 12
@@ -155,11 +156,11 @@ public struct BackupRun: Hashable, Sendable {
   public var phase = Phase.working
   /// The node's description of the restored data, after `working`.
   public var message: FailureText = ""
-  /// `BackupOutcome.origin`, after `working`.
+  /// The value of `BackupOutcome.origin`, after `working`.
   public var origin: RestoreOrigin?
-  /// That of the volume's backup which is made or restored.
+  /// The restore point of the volume's backup which is made or restored.
   public var restorePoint: RestorePoint?
-  /// Those of the phases so far.
+  /// The warnings of the phases so far.
   public var warnings: [FailureText] = []
 
   public init(id: Index, token: String, request: BackupRequest, node: String, startedMilliseconds: Int64) {
@@ -184,15 +185,15 @@ public struct BackupOutcome: Hashable, Sendable {
   }
 
   public var verdict: Verdict
-  /// For operators; it holds no secret.
+  /// The message for operators; it holds no secret.
   public var message: FailureText
   /// The backup that a drill has checked, or that was made of a volume.
   public var label: String?
   /// The stanzas of earlier generations have been deleted.
   public var hasExpiredFormer = false
-  /// Of a restore that succeeded, from `FeatureLevel.recordsBackupOrigins`.
+  /// The origin of a restore that succeeded, from `FeatureLevel.recordsBackupOrigins`.
   public var origin: RestoreOrigin?
-  /// That of the volume's backup which was made or restored.
+  /// The restore point of the volume's backup which was made or restored.
   public var restorePoint: RestorePoint?
   /// The flaws of a run that has succeeded. Those of a backup are a problem until the next one.
   public var warnings: [FailureText] = []
@@ -225,7 +226,7 @@ public struct BackupResult: Hashable, Sendable {
 /// Restored data that waits on a node.
 public struct RestoreSeed: Hashable, Sendable {
   public var node: String
-  /// `BackupRun.token`.
+  /// The value of `BackupRun.token`.
   public var token: String
   public var isInPlace: Bool
 
@@ -238,7 +239,7 @@ public struct RestoreSeed: Hashable, Sendable {
 
 /// An intent about one database's backups.
 public enum BackupChange: Hashable, Sendable {
-  /// From an operator, or from the leader when one is due.
+  /// Begins a run. The request comes from an operator, or from the leader when one is due.
   case begin(BackupRequest)
   case cancel
   /// From `tercet cluster import`: the histories of the exported database are this one's.

@@ -27,7 +27,8 @@ extension DatabaseBackups {
     return nil
   }
 
-  /// The points of its volumes' newest and running backups, which the database's retention must not cut off.
+  /// The points of the newest and running backups of the database's volumes, which its retention must not cut
+  /// off.
   public func neededPoints(of database: Database) -> [RestorePoint] {
     volumes(matching: database).map(\.backups).flatMap { backups -> [RestorePoint] in
       let last = backups.lastGoodBackup.map {

@@ -130,7 +130,8 @@ extension DatabaseBackups {
 extension Database {
   fileprivate static let withoutWorkers = Setting("max_worker_processes", "0")
 
-  /// Whether it is still as a restore beside the live database has made it, so that no site depends on it.
+  /// Whether the database is still as a restore beside the live database has made it, so that no site depends
+  /// on it.
   package var isSideCopy: Bool {
     specification.zones.count == 1 && specification.service == nil && specification.backup == nil
       && specification.parameters.contains(Self.withoutWorkers)

@@ -144,7 +144,8 @@ public struct DatabaseBackups {
 }
 
 extension Database {
-  /// Whether it has backup settings, a run or a generation. Otherwise there is nothing to begin, move on or close.
+  /// Whether the database has backup settings, a run or a generation. Otherwise there is nothing to begin,
+  /// move on or close.
   public var usesBackups: Bool {
     specification.backup != nil || backups.run != nil || backups.generation != nil
   }

@@ -7,7 +7,7 @@ extension State {
     return deadline("batch-\(batch.id)", limit: .seconds(86_400))
   }
 
-  /// Their steps are listed too, and claim the data.
+  /// The batches' steps are listed too, and claim the data.
   var batchOperations: [ClusterOperation] {
     batches.running.map { batch in
       let (kind, node): (ClusterOperation.Kind, String?) =

@@ -46,7 +46,7 @@ extension State {
     }
   }
 
-  /// The same, once the deadline is considered. Nil while the batch waits.
+  /// The batch's next step, with its deadline considered. Nil while the batch waits.
   public func due(in batch: DataBatch) -> DataBatch.Next? {
     guard let deadline = deadline(of: batch) else { return nil }
     switch next(in: batch) {
@@ -67,7 +67,8 @@ extension State {
 
   // MARK: Restores
 
-  /// Nil if the stack has all its data. A database is restored with the last of its volumes, and so matches all of them.
+  /// The stack's next restore, or nil if the stack has all its data. A database is restored with the last of
+  /// its volumes, and so matches all of them.
   private func nextRestore(ofStack stack: String, in batch: DataBatch) -> DataBatch.Next? {
     guard !batch.skipped.contains(stack) else { return nil }
     let ownVolumes = volumes.values.filter { $0.stack == stack }

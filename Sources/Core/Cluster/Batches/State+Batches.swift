@@ -105,7 +105,7 @@ extension State {
     store(batch)
   }
 
-  /// It also takes back a drain that still moves the node's data.
+  /// Activating also takes back a drain that still moves the node's data.
   mutating func activate(_ node: String, time: Int64) -> Outcome {
     let outcome = nodes.setAvailability(node, .active)
     guard !outcome.isRefused, let batch = batches.evacuation(of: node) else { return outcome }
@@ -162,7 +162,7 @@ extension State {
     }
   }
 
-  /// Nil while it runs.
+  /// The step's outcome, or nil while it runs.
   private func outcome(of step: DataBatch.Step, in batch: DataBatch) -> BackupOutcome? {
     if let move = volumeMoves.values.first(where: { $0.id == step.id }) {
       return move.outcome.map { BackupOutcome($0.verdict, "the move of \(step.subject): \($0.message)") }
@@ -218,7 +218,7 @@ private struct RestoredData {
 }
 
 extension Database {
-  /// Whether it has `backup:`, and was not restored, adopted or backed up in this cluster.
+  /// Whether the database has `backup:`, and was not restored, adopted or backed up in this cluster.
   var awaitsRecovery: Bool {
     specification.backup != nil && backups.restoredFrom == nil && backups.lastGoodBackup == nil
       && backups.adoptedAt == 0
@@ -226,7 +226,7 @@ extension Database {
 }
 
 extension Backups {
-  /// For a volume that was restored without its `database`.
+  /// The warning for a volume that was restored without its `database`.
   public static func warning(ofUnmatched database: String, volume: String) -> String {
     "database \(database) may refer to files that the backup of volume \(volume) lacks"
   }

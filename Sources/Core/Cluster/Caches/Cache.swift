@@ -5,7 +5,7 @@ public struct Cache: Hashable, Sendable {
   /// The configured name, or the container's name.
   public var name: String
   public var node: String
-  /// Invariant: it never falls, and is at most `State.appliedIndex`.
+  /// Invariant: the position never falls, and is at most `State.appliedIndex`.
   public var position: Index
   /// The cache's content may have missed purges, so it begins with a flush.
   public var isNew: Bool
@@ -13,11 +13,11 @@ public struct Cache: Hashable, Sendable {
   /// milliseconds since 1970, or that of its flush after an update; nil if the queue holds all of its pending purges.
   /// Invariant: set while `position` is before `PurgeQueue.droppedThrough`.
   public var lackingSinceMilliseconds: Int64?
-  /// The container that it runs in, when it is a task of a service; nil for the node's own Varnish.
+  /// The container that the cache runs in, when it is a task of a service; nil for the node's own Varnish.
   public var task: TaskID?
   /// The entry that began the last update after which this cache had to be flushed; 0 if there was none.
   public var outdatedBy: Index = 0
-  /// That update has finished, and the cache waits for its turn.
+  /// Whether that update has finished, and the cache waits for its turn.
   public var awaitsFlush = false
 
   public init(name: String, node: String, position: Index, isNew: Bool = false, task: TaskID? = nil) {
@@ -28,7 +28,8 @@ public struct Cache: Hashable, Sendable {
     self.task = task
   }
 
-  /// Whether its flush has begun and is not carried out yet. A lagging node reports a position from before the flush.
+  /// Whether the cache's flush has begun and is not carried out yet. A lagging node reports a position from
+  /// before the flush.
   public func isFlushing(by report: CacheReport?) -> Bool { isNew && (report?.position ?? 0) < position }
 
   /// The flush takes the place of all purges up to `index`.
@@ -57,7 +58,7 @@ public struct CacheEndpoint: Hashable, Sendable {
   public var host: String
   /// Varnish's command line (`varnishd -T`).
   public var port: Int
-  /// Set for a cache that takes only HTTP `PURGE`, at `port`: the hosts that it caches.
+  /// The hosts that the cache holds. They are set only for a cache that takes only HTTP `PURGE`, at `port`.
   public var sites: [String]?
   /// For a cache that is driven through its command line: the sites of its stack's purger, if that names it.
   public var purgerSites: [String] = []

@@ -3,10 +3,10 @@ public import Raft
 public struct CacheObservation: Hashable, Sendable {
   public var cache: String
   public var isReachable: Bool
-  /// Changes when the cache loses its content.
+  /// A value that changes when the cache loses its content.
   public var instance: String
   public var bans: Int
-  /// Nil if the driver does not report them.
+  /// The cache's counts, or nil if the driver does not report them.
   public var counts: CacheCounts?
   /// The log index up to which the driver has applied all purges and their repeats. A repeat is needed
   /// because a fetch that overlaps a purge may store a stale object after it. Nil if the driver does not
@@ -48,14 +48,14 @@ public struct CacheCounts: Hashable, Codable, Sendable {
 public struct CacheReport: Hashable, Sendable {
   public var cache: String
   public var isReachable: Bool
-  /// 0 until a new cache has been flushed.
+  /// The position is 0 until a new cache has been flushed.
   public var position: Index
   /// The index up to which no purge has to be repeated, at most `position`; nil if the node does not report
   /// it.
   public var settled: Index?
   public var bans: Int
   public var counts: CacheCounts?
-  /// Set while `position` stays before a purge that the cache could not carry out.
+  /// The gap, set while `position` stays before a purge that the cache could not carry out.
   public var gap: CacheGap?
 
   public init(
@@ -77,7 +77,8 @@ public struct CacheGap: Hashable, Sendable {
   public var missedThrough: Index
   /// The cache has been sent all purges up to this index.
   public var sentThrough: Index
-  /// It has missed a flush, a ban or a key, so its task is to be replaced. A refused URL is no reason for that.
+  /// True if the cache has missed a flush, a ban or a key, so its task is to be replaced. A refused URL is no
+  /// reason for that.
   public var needsReplacement: Bool
 
   public init(missedThrough: Index, sentThrough: Index, needsReplacement: Bool) {

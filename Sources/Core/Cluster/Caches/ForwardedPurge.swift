@@ -2,10 +2,10 @@
 public struct ForwardedPurge: Hashable, Codable, Sendable {
   /// The stack whose purger received it; nil for a zone endpoint.
   public var stack: String?
-  /// Nil for each of the cache's sites.
+  /// The host, or nil for each of the cache's sites.
   public var host: String?
   public var path: String
-  /// Names are in lower case. Values may be secret, so no message shows them.
+  /// The headers, whose names are in lower case. Values may be secret, so no message shows them.
   public var headers: [Setting]
 
   public init(stack: String? = nil, host: String?, path: String, headers: [Setting]) {
@@ -22,7 +22,7 @@ public struct ForwardedPurge: Hashable, Codable, Sendable {
 
   var address: Purge { .address(host: host, path: path) }
 
-  /// Why its headers cannot be passed on; nil if they can.
+  /// Why the request's headers cannot be passed on; nil if they can.
   public var headerDiagnostic: String? {
     let names = headers.lazy.filter { !$0.namesKeys }.map(\.name)
     if let diagnostic = names.compactMap(PurgeHeaders.diagnostic(ofName:)).first { return diagnostic }
@@ -35,7 +35,7 @@ public struct ForwardedPurge: Hashable, Codable, Sendable {
 }
 
 extension Setting {
-  /// Whether it is a header with keys. A `Purge.key` for each accompanies the request.
+  /// Whether the setting is a header with keys. A `Purge.key` for each accompanies the request.
   public var namesKeys: Bool { PurgeHeaders.keyNames.contains(name) }
 }
 

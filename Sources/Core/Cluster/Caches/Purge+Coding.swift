@@ -59,7 +59,7 @@ struct PurgeList: WireCodable, WireValue {
     }
   }
 
-  /// Byte for byte: texts that are equal only after Unicode normalization are different to a cache.
+  /// Compares byte for byte: texts that are equal only after Unicode normalization are different to a cache.
   private static func areIdentical(_ left: String?, _ right: String?) -> Bool {
     switch (left, right) {
     case (nil, nil): true

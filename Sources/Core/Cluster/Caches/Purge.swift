@@ -59,7 +59,7 @@ public enum Purge: Hashable, Codable, Sendable {
   /// The longest path with its query that the zone endpoint accepts, in bytes.
   public static let maximumPathBytes = BanExpression.maximumSubjectBytes
 
-  /// The total size of its strings.
+  /// The total size of the purge's strings.
   public var byteCount: Int {
     switch self {
     case .address(let host, let path): (host?.utf8.count ?? 0) + path.utf8.count

@@ -17,7 +17,7 @@ public struct PurgeQueue: Hashable, Sendable {
     public var purges: [Purge]
     /// The proposal time in milliseconds since 1970, by the proposing manager's clock. For display only.
     public var wallClockMilliseconds: Int64
-    /// Nil for an operator's purges, and below `FeatureLevel.replacesCaches`.
+    /// The batch's sender, or nil for an operator's purges, and below `FeatureLevel.replacesCaches`.
     public var sender: Sender?
 
     public init(index: Index, purges: [Purge], wallClockMilliseconds: Int64 = 0) {
@@ -27,13 +27,13 @@ public struct PurgeQueue: Hashable, Sendable {
     }
   }
 
-  /// Invariant: in the order of the log, after `droppedThrough`, and none is empty. Only an overflow removes
-  /// one that a cache lacks, and never the newest.
+  /// Invariant: the batches are in the order of the log, after `droppedThrough`, and none is empty. Only an
+  /// overflow removes one that a cache lacks, and never the newest.
   public internal(set) var batches: Deque<Batch> = []
-  /// Purges in `batches`.
-  /// Invariant: their sum, and at most `capacity`.
+  /// The number of purges in `batches`.
+  /// Invariant: it is their sum, and at most `capacity`.
   public internal(set) var count = 0
-  /// The total size of their strings.
+  /// The total size of the purges' strings.
   /// Invariant: their sum. After a purge it is at most `maximumBytes`, unless one batch is larger.
   public internal(set) var byteCount = 0
   /// Purges at or before this index may be missing from `batches` although a cache still needs them.

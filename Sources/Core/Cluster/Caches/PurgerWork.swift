@@ -14,7 +14,7 @@ package struct PurgerWork {
   }
 
   package private(set) var purges: [Purge] = []
-  /// Nil without bans and keys.
+  /// The flush, or nil without bans and keys.
   package private(set) var flush: Flush?
   package private(set) var through: Index = 0
 

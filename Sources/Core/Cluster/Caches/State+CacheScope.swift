@@ -1,7 +1,7 @@
 // Which caches a purge, a flush or a restore concerns.
 
 extension State {
-  /// Nil for a node's own cache.
+  /// The cache's stack, or nil for a node's own cache.
   public func stack(of cache: Cache) -> String? { cache.task.flatMap { tasks[$0]?.service.stack } }
 
   /// The purges that a cache has to apply, with `Purge.everything` in place of a flush of its stack.

@@ -50,7 +50,7 @@ extension State {
 }
 
 extension PurgeQueue.Sender {
-  /// Nil for the origin of an operator.
+  /// Returns nil for the origin of an operator.
   fileprivate init?(origin: String) {
     let parts = origin.split(separator: "/", maxSplits: 1)
     guard parts.count == 2, parts[0] == "door" || parts[0] == "purger" else { return nil }

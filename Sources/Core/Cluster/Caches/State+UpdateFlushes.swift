@@ -6,7 +6,7 @@
 //   the cache's turn comes    `Intent.flushCache`, from `Controllers.decideUpdateFlushes`
 
 extension Service {
-  /// False if its updates flush no cache, and no update flushes the caches that are its tasks.
+  /// False if the service's updates flush no cache, and no update flushes the caches that are its tasks.
   fileprivate var flushesAfterUpdate: Bool { labels[ServiceLabel.flushAfterUpdate.rawValue] != "false" }
 }
 

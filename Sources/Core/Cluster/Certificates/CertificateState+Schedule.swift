@@ -20,7 +20,8 @@ extension CertificateState {
     return min(delay, max(issued.lifetimeMilliseconds / 12, 2_000))
   }
 
-  /// After two thirds of the lifetime, or earlier on the issuer's advice. Nil until a certificate is issued.
+  /// The time of renewal: after two thirds of the lifetime, or earlier on the issuer's advice. Nil until a
+  /// certificate is issued.
   public var renewalMilliseconds: Int64? {
     issued.map { min($0.notAfterMilliseconds - $0.lifetimeMilliseconds / 3, advisedMilliseconds ?? .max) }
   }
@@ -60,7 +61,7 @@ extension CertificateState {
     return failing.count < specification.domains.count ? failing : []
   }
 
-  /// Those of the running order.
+  /// The domains of the running order.
   public var orderedDomains: [String] {
     specification.domains.filter { order?.omittedDomains.contains($0) != true }
   }

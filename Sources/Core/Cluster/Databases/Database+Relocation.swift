@@ -25,7 +25,8 @@ extension Database {
     return nodes[former].map(belongs(on:)) == true ? nil : former
   }
 
-  /// Nil if its copies are where they belong, and while it has no primary.
+  /// The relocation that is due. Nil if the database's copies are where they belong, and while it has no
+  /// primary.
   public func relocation(among nodes: NodeMap) -> Relocation? {
     func stays(_ node: String) -> Bool { nodes[node].map(belongs(on:)) != false }
     guard let primary, !members.allSatisfy(stays) else { return nil }

@@ -51,7 +51,7 @@ public struct DatabaseAction: Hashable, Sendable {
   public var members: [Member]
   /// `State.ownNetworks`. They may connect whatever the specification's clients are.
   public var ownNetworks: [IPPrefix] = []
-  /// `State.restoresOpenSegments`. The server then need not close a WAL segment each minute.
+  /// The value of `State.restoresOpenSegments`. The server then need not close a WAL segment each minute.
   public var reliesOnOpenSegment = false
 
   public struct Member: Hashable, Sendable {

@@ -232,7 +232,7 @@ extension Database.Mode {
     }
   }
 
-  /// For messages. The history stores this text.
+  /// A summary for messages. The history stores this text.
   public var summary: String {
     switch self {
     case .waiting: "waiting for a node"

@@ -42,7 +42,7 @@ extension DatabaseObservation: WireRecord {
     coder.field(200, &fenceCount)
     coder.skipUnknownFields()
     guard coder.isReading else { return }
-    // It sets the responsiveness. A newer manager may know more states.
+    // The health sets the responsiveness. A newer manager may know more states.
     health = Health(rawValue: reportedHealth) ?? .healthy
     // Damage hides an overload in `health`, so that pair could not be written again.
     if health == .damaged { responsiveness = .normal }

@@ -23,7 +23,7 @@ public struct DatabaseObservation: Hashable, Sendable {
   /// Messages for operators, a line each.
   public var warnings: [String] = []
   @Indirect public var maintenance = MaintenanceObservation()
-  /// Nil for a database without backups.
+  /// The state of the backups, or nil for a database without backups.
   @Indirect public var backup: BackupObservation?
   /// The last `DatabaseRequest` that the node has carried out; 0 if none.
   public var completedRequest: Index = 0
@@ -39,7 +39,8 @@ public struct DatabaseObservation: Hashable, Sendable {
   /// All that the database needs from this machine, each with its version or checksum; that is empty if the machine
   /// lacks it. `glibc` and `ICU` are the libraries that compare text, and the other names are phrases for messages.
   public var dependencies: [Setting] = []
-  /// Nil until the server has been given extensions, roles or a locale as the primary.
+  /// The result of the setup, or nil until the server has been given extensions, roles or a locale as the
+  /// primary.
   public var setup: SetupResult?
   /// The names that `ALTER SYSTEM` has set, each with a checksum of its value, which may be a secret. Nil if unknown.
   public var overrides: [Setting]?
@@ -53,7 +54,7 @@ public struct DatabaseObservation: Hashable, Sendable {
 
   /// The content of the data directory.
   public enum Data: Hashable, Sendable {
-    /// Nothing, or the remains of an unfinished copy.
+    /// The directory holds nothing, or the remains of an unfinished copy.
     case absent
     case present(Contents)
 
@@ -119,9 +120,9 @@ public struct DatabaseObservation: Hashable, Sendable {
   }
 
   public enum Activity: Hashable, Sendable {
-    /// Starting as a primary, overloaded or hung.
+    /// The server is starting as a primary, overloaded or hung.
     case unknown
-    /// Starting as a standby. It may refuse connections for as long as its primary is down.
+    /// The server is starting as a standby. It may refuse connections for as long as its primary is down.
     case recovering
     /// Shutting down.
     case stopping
@@ -138,11 +139,11 @@ public struct DatabaseObservation: Hashable, Sendable {
     public var isFenced = false
     /// How long its synchronous standby has not replied; nil while it replies.
     public var standbySilence: Duration?
-    /// It has started with a synchronous standby, which has not received all of its WAL yet.
+    /// Whether the primary has started with a synchronous standby, which has not received all of its WAL yet.
     public var awaitsStandby = false
     /// Postgres has invalidated a standby's replication slot.
     public var hasLostSlot: Bool
-    /// It has a slot for a standby or a former primary.
+    /// Whether the primary has a slot for a standby or a former primary.
     public var hasSlot = false
 
     public init(position: LSN, synchronousStandby: String?, standbys: [Standby], hasLostSlot: Bool = false) {
@@ -162,13 +163,13 @@ public struct DatabaseObservation: Hashable, Sendable {
     public var replayed: LSN
     public var link: Link
     public var name: String
-    /// The host in its `primary_conninfo`.
+    /// The host in the standby's `primary_conninfo`.
     public var upstream: String
-    /// It receives WAL without replaying it, as when its limits are below its primary's.
+    /// Whether the standby receives WAL without replaying it, as when its limits are below its primary's.
     public var isReplayPaused: Bool
     /// How long the oldest WAL that it has not replayed has been here; nil below a second.
     public var replayDelay: Duration?
-    /// Its replay waits for a client's query.
+    /// Whether the standby's replay waits for a client's query.
     public var isBlockedByReaders = false
 
     public init(
@@ -185,7 +186,7 @@ public struct DatabaseObservation: Hashable, Sendable {
     /// The WAL receiver's connection.
     public enum Link: Hashable, Sendable {
       case closed
-      /// Open, but the primary's server does not answer the node's probe.
+      /// The link is open, but the primary's server does not answer the node's probe.
       case unconfirmed
       case confirmed
     }
@@ -199,7 +200,7 @@ public struct DatabaseObservation: Hashable, Sendable {
     public var isStreaming: Bool
     public var isSynchronous: Bool
     public var flushed: LSN
-    /// Nil until the standby has told it.
+    /// The replayed position, or nil until the standby has told it.
     public var replayed: LSN?
 
     public init(name: String, isStreaming: Bool, isSynchronous: Bool, flushed: LSN, replayed: LSN? = nil) {
@@ -214,7 +215,7 @@ public struct DatabaseObservation: Hashable, Sendable {
   public enum Responsiveness: Hashable, Sendable {
     /// The probe succeeds, or the server is not running, starting or stopping.
     case normal
-    /// Slow to answer, or out of connections.
+    /// The server is slow to answer, or out of connections.
     case overloaded
     /// No new connection has committed for 10 s.
     case hung

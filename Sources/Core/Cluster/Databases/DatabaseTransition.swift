@@ -44,7 +44,7 @@ public struct DatabaseTransition: Hashable, Sendable {
   public var wallClockMilliseconds: Int64
   public var epoch: UInt64
   public var mode: Database.Mode
-  /// Nil for a routine step.
+  /// The transition's reason, or nil for a routine step.
   public var reason: Reason?
 
   public init(index: Index, wallClockMilliseconds: Int64, epoch: UInt64, mode: Database.Mode, reason: Reason?)

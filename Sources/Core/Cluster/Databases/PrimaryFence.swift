@@ -24,7 +24,7 @@ public struct PrimaryFence: Hashable, Sendable {
   /// With a shorter tolerance, a guard cannot learn of a cut before the promotion.
   public static let shortestToleranceForHolds = Tolerance(.seconds(3))
 
-  /// That of the last lease. A new fence has the shortest, which is always safe.
+  /// The tolerance of the last lease. A new fence has the shortest, which is always safe.
   private var tolerance = Tolerance.shortest
   private var renewedAt: Instant
   private var lastStep: Instant
@@ -61,7 +61,7 @@ public struct PrimaryFence: Hashable, Sendable {
     return age >= tolerance.lease && now >= followedUntil
   }
 
-  /// Whether its tolerance leaves time for `holdsClients`.
+  /// Whether the fence's tolerance leaves time for `holdsClients`.
   public var canHold: Bool { tolerance >= Self.shortestToleranceForHolds }
 
   /// Whether the secondary may be promoted before the next step, as of the last `rejectsClients`. Clients then get no

@@ -2,13 +2,13 @@ public import WireFormat
 
 /// The result of a primary's last attempt to provide a specification's extensions, roles, locale and file stores.
 public struct SetupResult: Hashable, Sendable {
-  /// Tells a report from before a deploy from one after it.
+  /// A fingerprint that tells a report from before a deploy from one after it.
   private var fingerprint: UInt64
   public var failure: FailureText?
   /// The failure concerns only the site's own database and roles.
   fileprivate var sparesFileStores = false
 
-  /// Nil for the success of a specification without those keys.
+  /// Returns nil for the success of a specification without those keys.
   public init?(
     of specification: DatabaseSpecification, failure: FailureText? = nil, sparingFileStores: Bool = false
   ) {
@@ -47,7 +47,7 @@ extension DatabaseObservation {
     setup == SetupResult(of: specification)
   }
 
-  /// Nil unless the last attempt was for this specification, and has failed.
+  /// The setup's failure, or nil unless the last attempt was for this specification, and has failed.
   public func setupFailure(for specification: DatabaseSpecification) -> FailureText? {
     guard let setup, setup.isResult(of: specification) else { return nil }
     return setup.failure

@@ -23,7 +23,7 @@ public struct Edit: Hashable, Sendable {
   public var document: String?
   /// The change restores a service's previous version, under its rollback policy.
   public var isRollback = false
-  /// The network that it creates is internal, whatever its services declare.
+  /// The network that the edit creates is internal, whatever its services declare.
   public var isInternal = false
   /// The run of `docker stack deploy` that writes this service and may write others, by the applied index at its start.
   public var deployment: UInt64?
@@ -73,7 +73,7 @@ public struct Edit: Hashable, Sendable {
     if case .service(let service, _, _, _) = change { service.replicaOrigin != nil } else { false }
   }
 
-  /// The stack whose service it deploys.
+  /// The stack whose service the edit deploys.
   var deployedStack: String? {
     if case .service(_, let stack, _, _) = change { stack } else { nil }
   }
@@ -82,7 +82,7 @@ public struct Edit: Hashable, Sendable {
 /// The labels of a network, secret or config. Only Docker's clients read them.
 struct ObjectLabels: Hashable, Sendable {
   var labels: [Setting]
-  /// See `Edit.isInternal`.
+  /// Whether the network is internal: see `Edit.isInternal`.
   var isInternal = false
 }
 

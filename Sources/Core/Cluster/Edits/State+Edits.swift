@@ -2,7 +2,7 @@
 
 extension State {
   public static let maximumCreatedNetworks = 1_000
-  /// Of the labels of one network, secret or config, and again of its `Edit.document`.
+  /// The size limit of the labels of one network, secret or config, and again of its `Edit.document`.
   public static let maximumObjectLabelBytes = 16 << 10
 
   private static let networkPrefix = "network "
@@ -17,7 +17,7 @@ extension State {
     objectLabels.filter { $0.1.isInternal }.map { String($0.0.dropFirst(Self.networkPrefix.count)) }
   }
 
-  /// Nil unless the network was created by name.
+  /// The network's labels, or nil unless the network was created by name.
   public func labels(ofNetwork name: String) -> [Setting]? {
     objectLabels[Self.networkPrefix + name]?.labels
   }
@@ -31,7 +31,7 @@ extension State {
 // MARK: Applying
 
 extension State {
-  /// All or nothing.
+  /// Applies the whole edit, or nothing of it.
   mutating func perform(edit: Edit, time: Int64) -> Outcome {
     var next = self
     let outcome = next.attempt(edit, time: time)

@@ -5,7 +5,8 @@ import Raft
 // MARK: Reading
 
 extension State {
-  /// Nil for an object that has not changed since `FeatureLevel.recordsObjects`, and on a worker.
+  /// The object's record, or nil for an object that has not changed since `FeatureLevel.recordsObjects`, and
+  /// on a worker.
   public func record(of object: ObjectName) -> ObjectRecord? { objectRecords[object.key] }
 
   public func version(ofService name: ServiceName) -> UInt64? {
@@ -120,7 +121,7 @@ private struct Write {
   /// The stack that `docker stack deploy` is deploying. No other client gives a secret a document.
   let deployingStack: String?
 
-  /// Nil unless the intent is an edit that has written its object.
+  /// Returns nil unless the intent is an edit that has written its object.
   init?(_ intent: Intent, _ outcome: Outcome) {
     guard case .edit(let edit) = intent, outcome == .accepted || edit.document != nil && !outcome.isRefused
     else { return nil }

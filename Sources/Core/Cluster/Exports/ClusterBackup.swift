@@ -5,20 +5,23 @@ public import WireFormat
 ///
 /// No stack or secret holds its settings, and workers do not get it, so a deployer can neither read nor change them.
 public struct ClusterBackup: Hashable, Sendable {
-  /// Its name in problems, and its directory in the repository. No database or volume can have this name.
+  /// The cluster backup's name in problems, and its directory in the repository. No database or volume can
+  /// have this name.
   public static let name = "_cluster"
 
-  /// Nil while it is disabled.
+  /// The settings, or nil while the cluster backup is disabled.
   public internal(set) var settings: BackupSettings?
   /// The settings that the run is trying. They replace `settings` only if it succeeds.
   public internal(set) var candidate: BackupSettings?
   /// The last run whose `candidate` was dropped.
   public internal(set) var rejection: BackupResult?
-  /// Its `awaitedSinceMilliseconds` is the time of the oldest change that no export has.
+  /// The state of the backups. Its `awaitedSinceMilliseconds` is the time of the oldest change that no export
+  /// has.
   public internal(set) var backups = Backups()
   /// The time of the first change after the running export began.
   var changedMilliseconds: Int64?
-  /// Tells this cluster's exports from those of others, which may have the same name. It is set once.
+  /// A name that tells this cluster's exports from those of others, which may have the same name. It is set
+  /// once.
   public internal(set) var history = ""
   /// The `ExportRecord.name` of the newest export when the cluster was recovered, until its own first export follows that.
   public internal(set) var predecessor: String?

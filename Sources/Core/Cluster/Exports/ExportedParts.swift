@@ -75,7 +75,8 @@ struct ExportedParts: Equatable {
 }
 
 extension Intent {
-  /// False for the frequent intents, which spares them the comparison.
+  /// Whether the intent may change the export. False for the frequent intents, which spares them the
+  /// comparison.
   var mayChangeExport: Bool {
     switch self {
     case .purge, .cachePositions, .flushCache, .elapsed, .slotData: false

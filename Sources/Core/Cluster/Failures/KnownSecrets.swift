@@ -1,7 +1,7 @@
 /// The parts of the state that hold secrets. Comparing two is a quick test for whether their values can differ.
 package struct KnownSecrets: Equatable, Sendable {
   private struct Value: Equatable {
-    /// Nil if no deployer may read it.
+    /// The secret's stack, or nil if no deployer may read it.
     let stack: String?
     let text: String
   }

@@ -1,6 +1,6 @@
 extension String {
-  /// With control characters written as `\n` or `\x1b`, so that text from a container or another operator can neither
-  /// steer a terminal nor forge a line. That includes the characters that reorder text.
+  /// The text with control characters written as `\n` or `\x1b`, so that text from a container or another
+  /// operator can neither steer a terminal nor forge a line. That includes the characters that reorder text.
   package var escapingControls: String { escapingControls(keeping: []) }
 
   /// - Parameter preservingJSON: the characters that JSON leaves as they are get JSON's escapes.
@@ -19,7 +19,7 @@ extension String {
     return copied == scalars.startIndex ? self : result + String(scalars[copied...])
   }
 
-  /// Nil for a character that needs none.
+  /// The escape sequence, or nil for a character that needs none.
   private static func escape(of scalar: Unicode.Scalar, preservingJSON: Bool) -> String? {
     switch scalar.value {
     case 0x20..<0x7f: nil

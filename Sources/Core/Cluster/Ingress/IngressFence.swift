@@ -34,23 +34,24 @@ public struct IngressFence: Hashable, Sendable {
     var claim: Claim
     var fence: PrimaryFence
     var isSuperseded = false
-    /// Outlasts a renewal, which may confirm a past state after a pause.
+    /// This time outlasts a renewal, which may confirm a past state after a pause.
     var supersededAt: Instant?
-    /// Lasts until the lease is renewed: only the log gives the addresses back.
+    /// The drop lasts until the lease is renewed: only the log gives the addresses back.
     var isDropped = false
     /// The latest holder that has asked.
     var heardGeneration: UInt64 = 0
     var heardAt: Instant?
   }
 
-  /// That of the last lease. It excuses silence, but not the news of a later holder.
+  /// The tolerance of the last lease. It excuses silence, but not the news of a later holder.
   public private(set) var tolerance = Tolerance.shortest
   private var node = ""
   private var managers: [String] = []
   private var watches = SortedMap<String, Watch>()
   private var answeredAt = SortedMap<String, Instant>()
   private var renewedAt: Instant
-  /// False during the lease that a new guard begins with, which proves nothing.
+  /// Whether the lease was renewed. False during the lease that a new guard begins with, which proves
+  /// nothing.
   private var wasRenewed = false
   private var lastStep: Instant
   /// The start of this process, or the end of its last pause.
@@ -88,7 +89,7 @@ public struct IngressFence: Hashable, Sendable {
     }
   }
 
-  /// To be sent to the other managers' guards, unless it is empty.
+  /// The claims to send to the other managers' guards, unless there are none.
   public var question: [Claim] { watches.values.filter { $0.claim.isHeld && !$0.isDropped }.map(\.claim) }
 
   /// The answer includes other holders' recent claims, because this node's own manager may be dead.

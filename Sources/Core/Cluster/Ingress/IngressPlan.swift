@@ -8,7 +8,7 @@ public struct IngressPlan: Hashable, Sendable {
   public enum Role: Hashable, Sendable {
     case standby
     case holder
-    /// It keeps the addresses for its open connections, and does not answer for them on the link.
+    /// The node keeps the addresses for its open connections, and does not answer for them on the link.
     case formerHolder
   }
 
@@ -17,10 +17,11 @@ public struct IngressPlan: Hashable, Sendable {
     public var specification: Ingress
     public var generation: UInt64
     public var role: Role
-    /// False while the node's state may be stale: a holder then keeps the addresses that it has, and adds
-    /// none. A former holder takes them again only while visitors may be routed to it.
+    /// Whether the node may take the addresses. False while the node's state may be stale: a holder then
+    /// keeps the addresses that it has, and adds none. A former holder takes them again only while visitors
+    /// may be routed to it.
     public var mayTake: Bool
-    /// For a holder during a handover: see `IngressState.Handover`.
+    /// The next hops for a holder during a handover: see `IngressState.Handover`.
     public var nextHops: [String]
     /// The addresses that the node probes, and must not take.
     public var unprobed: [IPPrefix]
@@ -33,7 +34,7 @@ public struct IngressPlan: Hashable, Sendable {
     public var name: String
     public var address: String
     public var isManager: Bool
-    /// See `NodeDescription.guardKey`.
+    /// The peer's guard key: see `NodeDescription.guardKey`.
     public var guardKey: [UInt8]
 
     public init(name: String, address: String, isManager: Bool, guardKey: [UInt8] = []) {

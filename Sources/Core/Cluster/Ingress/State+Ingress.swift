@@ -124,7 +124,8 @@ extension IngressMap {
     return nil
   }
 
-  /// Returns whether anything changed. The holder stays when the addresses change.
+  /// Deploys the stack's ingress, and returns whether anything changed. The holder stays when the addresses
+  /// change.
   mutating func deploy(_ stack: Stack, at level: FeatureLevel) -> Bool {
     guard self[stack.name]?.specification != stack.ingress else { return false }
     let old = self[stack.name]

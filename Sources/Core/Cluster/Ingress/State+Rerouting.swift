@@ -36,7 +36,7 @@ extension State {
     return ingress.propagationDelay ?? (isIndirect ? Self.usualPropagationDelay : nil)
   }
 
-  /// For the present holder.
+  /// The rerouting for the present holder.
   public func rerouting(ofStack stack: String) -> Rerouting {
     let all = reroutingJobs(ofStack: stack).map(jobs.rerouting(by:))
     return all.first { if case .failed = $0 { true } else { false } } ?? all.first { $0 != .done } ?? .done

@@ -29,9 +29,10 @@ extension State {
 
   /// The state before an entry.
   struct Baseline {
-    /// Without the long lists, which the entry would otherwise have to copy before it appends to them.
+    /// The state, without the long lists, which the entry would otherwise have to copy before it appends to
+    /// them.
     let state: State
-    /// See `PurgeQueue.oldestBatches`.
+    /// The oldest batches: see `PurgeQueue.oldestBatches`.
     let oldestBatches: [Index]
 
     init(_ original: consuming State) {

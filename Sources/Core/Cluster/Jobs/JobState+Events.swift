@@ -6,7 +6,7 @@ extension JobState {
   /// A service as the leader last saw it.
   struct ObservedService: Hashable, Sendable {
     var name: String
-    /// Empty during an outage.
+    /// The service's servers; empty during an outage.
     var servers: [String]
   }
 
@@ -15,7 +15,7 @@ extension JobState {
   /// The observed services that are in an outage. A run is due when they return.
   public var awaitedServices: [String] { observed.filter { $0.servers.isEmpty }.map(\.name) }
 
-  /// Nil if the service has not served since the job named it.
+  /// The service's servers, or nil if the service has not served since the job named it.
   public func servers(of service: String) -> [String]? { observed.first { $0.name == service }?.servers }
 
   /// The newest event wins: its run takes the place of those that have not started.

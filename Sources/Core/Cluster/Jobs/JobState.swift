@@ -1,10 +1,10 @@
 /// The replicated state of one job: how far its schedule has been followed, and its recent runs.
 public struct JobState: Hashable, Sendable {
-  /// Oldest first: all active runs, and at most `runsKept` records in all.
+  /// The runs, oldest first: all active runs, and at most `runsKept` records in all.
   /// Invariant: numbered in order, up to `lastNumber`. Only a running run has running tasks, and one that has
   /// ended stays ended.
   public internal(set) var runs: [JobRun] = []
-  /// Invariant: it never falls.
+  /// Invariant: the number never falls.
   var lastNumber = 0
   /// The service's revision that was last seen, to notice a deploy.
   var revision: UInt64 = 0
@@ -28,7 +28,8 @@ public struct JobState: Hashable, Sendable {
   /// The services of `Job.runsAfterOutageOf` that have served since the job named them; sorted.
   var observed: [ObservedService] = []
 
-  /// Set while the job has an earlier version because of a service's rollback, and that rollback is reported.
+  /// The rollback, set while the job has an earlier version because of a service's rollback, and that
+  /// rollback is reported.
   var rollback: SharedRollback?
 
   public static let runsKept = 200

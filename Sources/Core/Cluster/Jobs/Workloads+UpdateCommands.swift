@@ -150,12 +150,12 @@ extension ServiceState {
 }
 
 extension JobRun {
-  /// Whether it has ended without doing its work, and no other run has taken its place.
+  /// Whether the run has ended without doing its work, and no other run has taken its place.
   public var hasFailed: Bool { !phase.isActive && phase != .succeeded && phase != .skipped }
 }
 
 extension Service {
-  /// Nil if the service has no command for the stage.
+  /// The job of the update command, or nil if the service has no command for the stage.
   fileprivate func job(for stage: UpdateCommands.Stage) -> Service? {
     guard let commands = updateCommands, let command = commands[stage] else { return nil }
     var own = template.withoutTraffic
@@ -163,7 +163,7 @@ extension Service {
     // The old tasks keep their reservations, and may leave no room for another.
     own.resources.reservedNanoCPUs = 0
     own.resources.reservedMemoryBytes = 0
-    // It follows the service's data, and is never pinned itself.
+    // The job follows the service's data, and is never pinned itself.
     let kept = labels.filter { $0.name == Self.backupFirstLabel } + [Setting(Self.movableLabel, "true")]
     var result = Service(
       name: stage.job(of: name), template: own, placement: Placement(constraints: placement.constraints),

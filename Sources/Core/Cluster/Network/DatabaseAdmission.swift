@@ -5,7 +5,7 @@ struct DatabaseAdmission: Equatable, Sendable {
   private let owner: NameTable.Owner
   private let listed: [IPPrefix]
 
-  /// Nil if every container may.
+  /// Returns nil if every container may connect.
   init?(of database: Database) {
     let specification = database.specification
     guard specification.clientScope != nil else { return nil }

@@ -3,7 +3,7 @@ public struct NetworkPlan: Hashable, Sendable {
   /// A node on the network.
   public struct Host: Hashable, Sendable {
     public var name: String
-    /// Outside the cluster network.
+    /// The address outside the cluster network.
     public var address: String
     public var subnet: IPPrefix
     public var publicKey: WireGuardKey?
@@ -25,18 +25,19 @@ public struct NetworkPlan: Hashable, Sendable {
     public var address: IPAddress
     /// The node's containers that may use it.
     public var clients: [IPAddress]
-    /// The tasks that get its UDP traffic.
+    /// The tasks that get the address's UDP traffic.
     public var datagramTargets: [IPAddress]
-    /// Nil for a database or a purger, whose address takes clients at any time, and for a service with tasks
-    /// that have yet to join the network.
+    /// The port check. Nil for a database or a purger, whose address takes clients at any time, and for a
+    /// service with tasks that have yet to join the network.
     public var portCheck: PortCheck?
   }
 
   /// The tasks that decide whether a TCP port of a service address is open.
   public struct PortCheck: Hashable, Sendable {
-    /// Those that the load balancer prefers, the likeliest to listen first. Without any, all ports are closed.
+    /// The targets that the load balancer prefers, the likeliest to listen first. Without any, all ports are
+    /// closed.
     public var targets: [IPAddress]
-    /// None is known to be healthy, so a port is closed unless a task answers.
+    /// No target is known to be healthy, so a port is closed unless a task answers.
     public var refusesSilence: Bool
   }
 
@@ -60,7 +61,7 @@ public struct NetworkPlan: Hashable, Sendable {
 
     public var published: Int
     public var targets: [Target]
-    /// Nil for all of the node's addresses.
+    /// The address, or nil for all of the node's addresses.
     public var address: IPAddress?
   }
 
@@ -75,7 +76,7 @@ public struct NetworkPlan: Hashable, Sendable {
   /// The names that some of the node's containers see.
   public struct NameView: Hashable, Sendable {
     public var clients: [IPAddress]
-    /// In lower case. A name without addresses exists, and is not looked up outside.
+    /// The addresses, by name in lower case. A name without addresses exists, and is not looked up outside.
     public var records: SortedMap<String, [IPAddress]>
     /// The names of tasks' addresses, for reverse look-ups.
     public var pointers = SortedMap<IPAddress, String>()
@@ -96,11 +97,11 @@ public struct NetworkPlan: Hashable, Sendable {
   /// The ports of all databases. The node passes them on from its gateway to its servers.
   public var databasePorts: [Int]
   public var databaseGates: [DatabaseGate]
-  /// `State.confinesTraffic`.
+  /// The value of `State.confinesTraffic`.
   public var confinesTraffic: Bool
   /// Containers connect only to each other and to the nodes. In a rehearsal they hold the secrets of a live site.
   public var blocksOutside = false
-  /// Only some tasks listen on these, so a `PortCheck` might ask the wrong one. They count as open.
+  /// Only some tasks listen on these ports, so a `PortCheck` might ask the wrong one. They count as open.
   public var partialPorts: [ServicePort] = []
 
   public var isEncrypted: Bool { topology.encryption == .on }
@@ -111,7 +112,7 @@ public struct TaskInterface: Hashable, Sendable {
   public var address: IPAddress
   public var subnet: IPPrefix
   public var mtu: Int
-  /// See `NetworkAttachment.isTransitional`.
+  /// Whether the attachment is transitional: see `NetworkAttachment.isTransitional`.
   public var isTransitional: Bool
 
   public init(address: IPAddress, subnet: IPPrefix, mtu: Int, isTransitional: Bool = false) {
@@ -132,7 +133,7 @@ public enum NetworkObservation: Hashable, Sendable {
   case links([Problem])
   /// The node is ready for WireGuard.
   case publicKey(WireGuardKey)
-  /// Nil while there is nothing to probe.
+  /// The result of the data path probe, or nil while there is nothing to probe.
   case dataPath(DataPathReport?)
 }
 
@@ -149,7 +150,8 @@ public struct NetworkReport: Hashable, Sendable {
   public var publicKey: WireGuardKey?
   /// The node's tunnel is WireGuard.
   public var isEncrypted = false
-  /// Nil before the cluster's first task, and in a release without the probe.
+  /// The result of the data path probe. Nil before the cluster's first task, and in a release without the
+  /// probe.
   public var dataPath: DataPathReport?
 
   public init() {}

@@ -17,7 +17,7 @@ package struct NetworkPlanner: Equatable, Sendable {
 
   package enum Health: Sendable {
     case healthy
-    /// It is not known to be healthy, but its node's load balancer may have it.
+    /// The task is not known to be healthy, but its node's load balancer may have it.
     case uncertain
     case down
   }
@@ -25,12 +25,12 @@ package struct NetworkPlanner: Equatable, Sendable {
   @Indirect private var state: Parts
   @Indirect private var network: ClusterNetwork
   private let node: String
-  /// Nil if the node has no part in the network.
+  /// The topology, or nil if the node has no part in the network.
   @Indirect package private(set) var topology: NetworkPlan.Topology?
-  /// Of each of the network's attachments, in their order.
+  /// The health of each of the network's attachments, in their order.
   package var health: [Health] = []
 
-  /// Nil without a cluster network.
+  /// Returns nil without a cluster network.
   package init?(for node: String, in state: some PlanningState) {
     guard let network = state.network else { return nil }
     let provided = state.providedServices
@@ -93,7 +93,8 @@ package struct NetworkPlanner: Equatable, Sendable {
       confinesTraffic: state.confinesTraffic, blocksOutside: state.isRehearsal)
   }
 
-  /// As in Swarm, where a published port puts the task on `ingress`, which is not internal. A route counts as one.
+  /// Whether the task is isolated. This works as in Swarm, where a published port puts the task on `ingress`,
+  /// which is not internal. A route counts as one.
   private func isIsolated(_ id: TaskID, _ attachment: NetworkAttachment) -> Bool {
     guard attachment.networks.allSatisfy(network.internalNetworks.contains), !attachment.networks.isEmpty
     else {
@@ -220,7 +221,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     return views
   }
 
-  /// By task.
+  /// The hosts, by task.
   private var hosts: [NameTable.Host] {
     network.attachments.compactMap { id, attachment in
       guard let task = state.tasks[id], !task.isDone else { return nil }

@@ -20,7 +20,7 @@ extension Service {
     return protocols
   }
 
-  /// Whether the name of its image has the word `traefik`.
+  /// Whether the name of the service's image has the word `traefik`.
   public var hasTraefikImage: Bool {
     let last = template.image.utf8.split(separator: UInt8(ascii: "/")).last?.prefix {
       $0 != UInt8(ascii: ":")

@@ -16,13 +16,13 @@ public struct ServiceRouting: Hashable, Sendable {
 
   /// A port on which only some of a service's tasks listen. Its traffic avoids the others while it can reach one that does.
   public struct PartialPort: Hashable, Sendable {
-    /// Stands for every port that has no entry of its own.
+    /// The port number that stands for every port that has no entry of its own.
     public static let others = 0
 
     public var port: Int
-    /// The names of this node's servers that listen on it.
+    /// The names of this node's servers that listen on the port.
     public var servers: [String]
-    /// The peers that have tasks, none of which listens on it.
+    /// The peers that have tasks, none of which listens on the port.
     public var closedPeers: [String]
 
     public init(port: Int, servers: [String], closedPeers: [String] = []) {
@@ -35,14 +35,14 @@ public struct ServiceRouting: Hashable, Sendable {
   public struct ServiceRoute: Hashable, Sendable {
     public var name: String
     public var address: String
-    /// Declared; the protocol of other ports is detected.
+    /// The ports that are declared as HTTP; the protocol of other ports is detected.
     public var httpPorts: [Int]
     public var tcpPorts: [Int]
     /// This node's healthy tasks, named `TASK_0`, with port 0: the client chooses the port.
     public var servers: [Balancing.Server]
     /// A cache or a router keeps more of its node's requests before they spill over.
     public var isProxy = false
-    /// Sorted by port.
+    /// The partial ports, sorted by port.
     public var partialPorts: [PartialPort] = []
 
     public init(
@@ -62,7 +62,7 @@ public struct ServiceRouting: Hashable, Sendable {
     public var replicaAddress: String
     /// Every node that may hold a copy, named after the node. A failover does not change the list.
     public var servers: [Balancing.Server]
-    /// Rises with every step of the database.
+    /// The epoch rises with every step of the database.
     public var epoch: UInt64
     /// The node that gets connections; nil during a promotion.
     public var primary: String?

@@ -15,7 +15,7 @@ extension Port {
   /// Whether the packet filter balances it.
   var isForwarded: Bool { mode == .balanced && transport == .udp }
 
-  /// Whether HAProxy listens on it.
+  /// Whether HAProxy listens on the port.
   public var isProxied: Bool { mode == .balanced && transport == .tcp }
 
   public func isSameListener(_ other: Port) -> Bool {

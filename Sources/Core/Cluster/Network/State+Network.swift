@@ -198,7 +198,7 @@ extension ClusterNetwork {
     return used + count > capacity ? "has used all \(capacity) addresses of its subnet" : nil
   }
 
-  /// Nil for a task that is not on the cluster
+  /// The task's interface, or nil for a task that is not on the cluster network.
   public func interface(of task: TaskID) -> TaskInterface? {
     guard let attachment = attachments[task],
       let subnet = nodes[attachment.node]?.subnet

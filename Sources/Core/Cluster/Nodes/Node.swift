@@ -4,21 +4,21 @@ public struct NodeDescription: Hashable, Sendable {
   public var zone: String
   /// The node's own address, as other nodes and its containers reach it.
   public var address: String
-  /// Sorted by name.
+  /// The node's labels, sorted by name.
   public var labels: [Setting] = []
   public var operatingSystem = "linux"
   public var architecture = "x86_64"
-  /// Whether it holds the log (`manager`), in the words of Docker's `node.role`.
+  /// Whether the node holds the log (`manager`), in the words of Docker's `node.role`.
   public var isManager = true
   /// Total CPU, in billionths of a processor.
   public var nanoCPUs: Int64 = 0
-  /// Total memory.
+  /// The node's total memory.
   public var memoryBytes: Int64 = 0
   /// The services that the node manages.
   public var runsContainers = false
   public var runsDatabases = false
   public var runsBalancer = false
-  /// The name of its Varnish, if it has one.
+  /// The name of the node's Varnish, if it has one.
   public var cache: String?
   /// The program's version.
   public var version = ""
@@ -46,16 +46,16 @@ public struct Node: Hashable, Sendable {
 
   public enum Health: UInt64, Hashable, Sendable {
     case ready = 0
-    /// It has not reported for the configured time; its tasks are replaced elsewhere.
+    /// The node has not reported for the configured time; its tasks are replaced elsewhere.
     case lost = 1
   }
 
   @Indirect public var description: NodeDescription
   public var availability: Availability
   public var health: Health
-  /// Set by `tercet node label`, sorted by name; nil if there are none. See `labels`.
+  /// The labels that are set by `tercet node label`, sorted by name; nil if there are none. See `labels`.
   public var assignedLabels: [Setting]?
-  /// True while it is drained only because its machine shut down; otherwise nil.
+  /// True while the node is drained only because its machine shut down; otherwise nil.
   public var isDrainedForShutdown: Bool?
   /// True from a drain by `tercet maintain --allow-downtime` until the node is active again; otherwise nil.
   public var allowsDowntime: Bool?
@@ -74,6 +74,6 @@ public struct Node: Hashable, Sendable {
   public var zone: String { description.zone }
   /// Whether new tasks may be placed on it.
   public var takesTasks: Bool { availability == .active && isUp }
-  /// Whether it can run a container, even if it is drained.
+  /// Whether the node can run a container, even if it is drained.
   var isUp: Bool { health == .ready && description.runsContainers }
 }

@@ -22,7 +22,7 @@ extension ClusterOperation.Kind {
 }
 
 extension ClusterOperation.ID {
-  /// For messages, such as `the move of shop/zeo`.
+  /// A summary for messages, such as `the move of shop/zeo`.
   public var summary: String {
     switch kind {
     case .rollout: "the rollout of \(subject)"
@@ -57,7 +57,7 @@ extension ClusterOperation.ID {
     }
   }
 
-  /// The intent that ends it early, whose rule also says who may do that; nil if there is none.
+  /// The intent that ends the operation early, whose rule also says who may do that; nil if there is none.
   public var cancellation: Intent? {
     switch kind {
     case .jobRun: service.map { .job($0, .stop) }

@@ -22,7 +22,7 @@ public struct ClusterOperation: Hashable, Sendable {
     case volumeBackup = "volume-backup"
     case volumeDrill = "volume-drill"
     case volumeRestore = "volume-restore"
-    /// Of a volume, which is the subject, and its database.
+    /// A restore of a volume, which is the subject, and its database.
     case jointRestore = "joint-restore"
     case volumeMove = "volume-move"
     /// One attempt to fill a shared volume.
@@ -36,16 +36,18 @@ public struct ClusterOperation: Hashable, Sendable {
     case ingressMove = "ingress-move"
     case certificateOrder = "certificate-order"
     case managerChange = "manager-change"
-    /// Listed while the drained node has a task, a primary or an ingress.
+    /// A drain, which is listed while the drained node has a task, a primary or an ingress.
     case drain
   }
 
-  /// The same in every phase and on every manager, such as `volume-move:shop/zeo:812`.
+  /// An operation's identity, which is the same in every phase and on every manager, such as
+  /// `volume-move:shop/zeo:812`.
   public struct ID: Hashable, Sendable {
     public var kind: Kind
     /// The name of a service, database, volume, stack, certificate or node.
     public var subject: String
-    /// Tells it from earlier ones: mostly the index of the entry that began it. 0 if the state records nothing of the kind.
+    /// The number tells the operation from earlier ones: mostly the index of the entry that began it. 0 if
+    /// the state records nothing of the kind.
     public var number: UInt64
 
     public init(_ kind: Kind, _ subject: String, _ number: UInt64 = 0) {
@@ -56,13 +58,13 @@ public struct ClusterOperation: Hashable, Sendable {
   }
 
   public enum Resource: Hashable, Sendable {
-    /// Its servers and their roles.
+    /// A database's servers and their roles.
     case database(String)
     /// A database's one backup, drill or restore.
     case backups(database: String)
-    /// By its name in Docker, or its host path.
+    /// A volume, by its name in Docker, or its host path.
     case volume(String)
-    /// Claimed while all its services are stopped.
+    /// A stack, which is claimed while all its services are stopped.
     case stack(String)
   }
 
@@ -80,19 +82,19 @@ public struct ClusterOperation: Hashable, Sendable {
   }
 
   public var id: ID
-  /// For display; no decision reads it.
+  /// The phase, for display; no decision reads it.
   public var phase: String
   /// No other operation that claims or needs one of these begins, unless it takes precedence.
   public var claims: [Resource] = []
-  /// The nodes that do its work, or to which its stopped services return.
+  /// The nodes that do the operation's work, or to which its stopped services return.
   public var nodes: [String] = []
   /// The origin of the entry that began it, such as `operator/ana`; nil if the history does not have that entry.
   public var owner: String?
   public var deadline: Deadline?
   public var stopsServices = false
-  /// The held stacks that it will release.
+  /// The held stacks that the operation will release.
   public var heldStacks: [String] = []
-  /// Its new data is in force, so it cannot be cancelled any more.
+  /// True once the operation's new data is in force, so it cannot be cancelled any more.
   public var isIrreversible = false
 
   public var kind: Kind { id.kind }

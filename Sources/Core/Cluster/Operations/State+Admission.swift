@@ -3,18 +3,20 @@
 
 /// The demands of an intent that begins an operation, or changes a resource in one step.
 private struct Applicant {
-  /// Nil for a change in one step.
+  /// The operation's kind, or nil for a change in one step.
   var kind: ClusterOperation.Kind?
-  /// The resources that it would claim, or needs in a steady state.
+  /// The resources that the applicant would claim, or needs in a steady state.
   var resources: [ClusterOperation.Resource]
-  /// These must not be drained: an operator may switch such a node off at any time.
+  /// These nodes must not be drained: an operator may switch such a node off at any time.
   var nodes: [String] = []
   /// A restore in place that names its node is the way out of one whose data does not start.
   var replacesStuckRestore = false
 
-  /// Whether it begins although `other` claims one of its resources. It then ends the other, or runs beside it.
+  /// Whether the applicant begins although `other` claims one of its resources. It then ends the other, or
+  /// runs beside it.
   func takesPrecedence(over other: ClusterOperation, isStepOfBatch: Bool, isScheduled: Bool) -> Bool {
-    // These never end while a server does not come up, so they must not keep a remedy or a backup away.
+    // These operations never end while a server does not come up, so they must not keep a remedy or a backup
+    // away.
     let isRepair = other.kind == .databaseRestart || other.kind == .databaseReinit
     let changesPrimary = other.kind == .switchover || other.kind == .failover
     // A batch needs the result of its move.

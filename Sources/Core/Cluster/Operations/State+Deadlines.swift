@@ -5,7 +5,7 @@ public import Timing
 extension State {
   /// A move that has kept its services stopped for this long is given up.
   private static let moveStopsAtMost = Duration.seconds(1_800)
-  /// For services to stop or to start, and for restored data to take the old data's place.
+  /// The time limit for services to stop or to start, and for restored data to take the old data's place.
   private static let stepWithin = Duration.seconds(600)
   /// A restored copy that has not started after this time no longer holds up its source's backups.
   private static let copyStartsWithin = Duration.seconds(300)

@@ -5,7 +5,8 @@ extension ClusterOperation {
     case succeeded
     case failed(FailureText)
     case cancelled(FailureText)
-    /// It has ended, and the state does not say how: a later one has taken its record, or its kind leaves none.
+    /// The operation has ended, and the state does not say how: a later one has taken its record, or its kind
+    /// leaves none.
     case unknown
   }
 }
@@ -16,7 +17,7 @@ extension State {
     operations.contains { $0.id == id } ? nil : recordedResult(of: id) ?? .unknown
   }
 
-  /// For the kinds whose resource keeps no record of its own.
+  /// Records the result, for the kinds whose resource keeps no record of its own.
   mutating func record(_ id: ClusterOperation.ID, isCompleted: Bool = true) {
     if featureLevel >= .listsOperations { completions[id.series] = isCompleted ? id.number : nil }
   }

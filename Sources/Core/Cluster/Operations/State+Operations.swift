@@ -205,7 +205,7 @@ extension DatabaseRequest {
 }
 
 extension Rollout {
-  /// The newer of its revisions, which stays the same when it turns back.
+  /// The newer of the rollout's revisions, which stays the same when it turns back.
   var number: UInt64 { max(from, to) }
 }
 

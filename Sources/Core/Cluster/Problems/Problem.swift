@@ -43,7 +43,7 @@ struct ProblemTag: WireRecord, Equatable {
 }
 
 extension [Problem] {
-  /// One for each problem, or none if no problem has a code.
+  /// One tag for each problem, or none if no problem has a code.
   var tags: [ProblemTag] { allSatisfy { $0 == Problem(.other, $0.message) } ? [] : map(ProblemTag.init) }
 
   init(messages: [FailureText], tags: [ProblemTag]) {

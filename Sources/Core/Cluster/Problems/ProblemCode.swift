@@ -153,7 +153,7 @@ public enum ProblemCode: OpenEnum {
   case cacheStale
   case purgeFailed
   case purgeIneffective
-  /// Only nodes of 0.6.0 report it.
+  /// Only nodes of 0.6.0 report this problem.
   case purgeHeaderUnlisted
   case cacheNameConflict
 

@@ -14,7 +14,7 @@ extension Storage {
     volumeRecords.update(name) { if $0.slots.isEmpty { $0.slots[1] = node } }
   }
 
-  /// The same for each running `tercet.before-update`.
+  /// Calls `recordCommand` for each running `tercet.before-update`.
   private mutating func recordUpdateCommands() {
     for name in volumeRecords.keys where services[name]?.gate != .open {
       let job = UpdateCommands.Stage.before.job(of: name)

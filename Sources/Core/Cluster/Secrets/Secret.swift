@@ -11,9 +11,11 @@ public struct StoredSecret: Hashable, Sendable {
     public var content: SecretContent
     /// When it was uploaded ahead of a deploy, in milliseconds since 1970; nil once a deploy has used it.
     var stagedMilliseconds: Int64?
-    /// The uploads of it that were not withdrawn. Commands that run at the same time may rely on the same version.
+    /// The uploads of this version that were not withdrawn. Commands that run at the same time may rely on
+    /// the same version.
     var claims: Int
-    /// Nothing but its claims keeps it, so it counts toward the limit of uploads, and not toward that of secrets.
+    /// True if nothing but its claims keeps the version, so it counts toward the limit of uploads, and not
+    /// toward that of secrets.
     var isPending: Bool
 
     package init(
@@ -29,13 +31,14 @@ public struct StoredSecret: Hashable, Sendable {
   }
 
   public var id: SecretID
-  /// Nil for a removed secret that earlier revisions still mount, and for one that is only staged.
+  /// The current version, or nil for a removed secret that earlier revisions still mount, and for one that is
+  /// only staged.
   public var current: String?
   /// The stack whose file defines it; nil if an operator created it.
   public var stack: String?
   /// When the current version came into force, in milliseconds since 1970.
   public var updatedMilliseconds: Int64 = 0
-  /// Invariant: not empty, each version once, and `current` among them.
+  /// Invariant: the list is not empty, has each version once, and contains `current`.
   public var versions: [Version] = []
   /// An operator created it, and it has been in use while no stack with its prefix could read it. From then on the
   /// prefix gives no right to its content.

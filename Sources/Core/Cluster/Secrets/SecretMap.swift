@@ -29,10 +29,10 @@ extension SecretMap {
 
   // MARK: Their users
 
-  /// With the version of each mount, and with the databases' values.
+  /// The stack with the version of each mount, and with the databases' values.
   func resolved(_ stack: Stack, certificates: CertificateMap) throws(SecretRefusal) -> Stack {
     var stack = stack.resolvingSecretVersions { self[$0]?.current }
-    // Looked up only, never iterated.
+    // The set is looked up only, never iterated.
     let provided = Set(certificates.values.flatMap(\.files))
     for (place, service) in stack.services.enumerated() {
       for mount in service.template.secrets ?? [] where provided.contains(mount.id) {
@@ -41,7 +41,7 @@ extension SecretMap {
     }
     for service in stack.services {
       let mounts = service.template.secrets ?? []
-      // Looked up only, never iterated.
+      // The map is looked up only, never iterated.
       let targets = Dictionary(mounts.map { ($0.target, 1) }, uniquingKeysWith: +)
       for mount in mounts {
         guard provided.contains(mount.id) || self[mount.id]?.content(of: mount.version) != nil else {

@@ -20,7 +20,7 @@ package struct SecretUsers {
     }
   }
 
-  /// Looked up only, never iterated.
+  /// The users, by secret. The map is looked up only, never iterated.
   private var users: [SecretID: Users] = [:]
 
   /// - Parameter stack: the users in this stack are left out.

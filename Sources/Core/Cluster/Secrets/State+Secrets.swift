@@ -147,7 +147,7 @@ extension State {
     }
   }
 
-  /// It also refuses content that a volume's backup cannot use.
+  /// Resolving also refuses content that a volume's backup cannot use.
   private func resolvedDatabases(using id: SecretID, besides stack: String?) throws(SecretRefusal)
     -> [DatabaseSpecification]
   {

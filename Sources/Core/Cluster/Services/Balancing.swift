@@ -5,7 +5,7 @@ public struct Balancing: Hashable, Sendable {
     public var name: String
     public var address: String
     public var port: Int
-    /// Nil for a node.
+    /// The server's task, or nil for a node.
     public var task: TaskID?
 
     public init(name: String, address: String, port: Int) {
@@ -23,9 +23,9 @@ public struct Balancing: Hashable, Sendable {
 
   /// One published port, or the routes to one container port.
   public struct Frontend: Hashable, Sendable {
-    /// Such as `example_web_8080`.
+    /// The frontend's name, such as `example_web_8080`.
     public var name: String
-    /// 0 with `routes`, which share ports 80 and 443.
+    /// The port; 0 with `routes`, which share ports 80 and 443.
     public var port: Int
     /// The node's own servers.
     public var servers: [Server]
@@ -35,7 +35,7 @@ public struct Balancing: Hashable, Sendable {
     public var address: String?
     /// The port in the containers of the current revision.
     public var targetPort = 0
-    /// Nil if the stack file does not declare it.
+    /// The protocol, or nil if the stack file does not declare it.
     public var applicationProtocol: ApplicationProtocol?
     /// The servers expect a PROXY protocol header.
     public var sendsProxyProtocol = false
@@ -47,15 +47,15 @@ public struct Balancing: Hashable, Sendable {
     public var isLeavingIngress = false
     /// A cache or a router keeps more of its node's requests before they spill over.
     public var isProxy = false
-    /// The load balancer answers these itself.
+    /// The load balancer answers these challenges itself.
     public var challenges: [HTTPChallenge] = []
     public var routes: [HostRoute] = []
-    /// Those of `routes` that have rules.
+    /// The elements of `routes` that have rules.
     public var ruledRoutes: [RuledRoutes] = []
     /// Routes in a handover that lead elsewhere on this node. Other nodes may be a step ahead or behind.
     public var standbyRoutes: [HostRoute] = []
 
-    /// Whether it is reached by host name, and has no port of its own.
+    /// Whether the frontend is reached by host name, and has no port of its own.
     public var isRouted: Bool { !routes.isEmpty || !standbyRoutes.isEmpty }
 
     /// The name of a frontend that no service publishes.
@@ -71,9 +71,9 @@ public struct Balancing: Hashable, Sendable {
 
   /// A chain and its key, as PEM. It prints only its name.
   public struct Certificate: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
-    /// Its first host, so that a renewal keeps it.
+    /// The certificate's first host, so that a renewal keeps it.
     public var name: String
-    /// The routed hosts that it serves. No host is in two.
+    /// The routed hosts that the certificate serves. No host is in two.
     public var hosts: [String]
     public var chain: [UInt8]
     public var key: [UInt8]
@@ -89,11 +89,11 @@ public struct Balancing: Hashable, Sendable {
     public var customMirror: Mirror { Mirror(self, children: ["name": name]) }
   }
 
-  /// Sorted by port.
+  /// The frontends, sorted by port.
   public var frontends: [Frontend]
-  /// Nil without a cluster network.
+  /// The routing of service addresses, or nil without a cluster network.
   @Indirect public var routing: ServiceRouting?
-  /// Sorted by name. A new host has none until the leader has made its first keys.
+  /// The certificates, sorted by name. A new host has none until the leader has made its first keys.
   public var certificates: [Certificate] = []
   /// The cluster's settings of these names; nil if they are not set.
   public var accessLog: String?

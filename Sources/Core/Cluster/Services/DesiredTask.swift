@@ -4,18 +4,19 @@
 public struct DesiredTask: Hashable, Sendable {
   public var id: TaskID
   public var service: ServiceName
-  /// 1 and up; for a global service always 1 on its node.
+  /// The task's slot: 1 and up; for a global service always 1 on its node.
   public var slot: Int
   public var node: String
   public var revision: UInt64
   /// How many tasks of this slot failed one after another before this one.
   public var attempt: Int
-  /// It ended and is not to run again, even if its container is removed or its node is lost.
+  /// Whether the task ended and is not to run again, even if its container is removed or its node is lost.
   /// Invariant: it stays set, and `hasFailed` is set only with it.
   public var isDone = false
-  /// It ended with a failure.
+  /// Whether the task ended with a failure.
   public var hasFailed = false
-  /// It replaces a failed task although its `attempt` is 0, as after a run that outlasted the restart window.
+  /// Whether the task replaces a failed task although its `attempt` is 0, as after a run that outlasted the
+  /// restart window.
   public var followsUncountedFailure = false
 
   public init(id: TaskID, service: ServiceName, slot: Int, node: String, revision: UInt64, attempt: Int) {
@@ -38,7 +39,7 @@ public struct Assignment: Hashable, Sendable {
   public var node: String
   public var revision: UInt64
   public var attempt: Int
-  /// See `DesiredTask.followsUncountedFailure`.
+  /// The task's `DesiredTask.followsUncountedFailure`.
   public var followsUncountedFailure = false
 
   public init(service: ServiceName, slot: Int, node: String, revision: UInt64, attempt: Int = 0) {
@@ -65,27 +66,30 @@ public struct ServiceState: Hashable, Sendable {
   /// Templates that are in use or kept for a rollback; sorted by revision.
   /// Invariant: each number occurs once.
   public var revisions: [Revision]
-  /// Invariant: it leads to `revision`.
+  /// Invariant: the rollout leads to `revision`.
   public var rollout: Rollout?
-  /// That of the last rollout; nil if no version had worked before it, or an earlier release began it.
+  /// The fallback of the last rollout; nil if no version had worked before it, or an earlier release began
+  /// it.
   public var fallback: Fallback?
   /// The last entry that stopped it for the sake of a volume; 0 if none has. Earlier containers must not serve.
   public var stoppedAt: UInt64 = 0
-  /// While it is closed, `assign` refuses tasks of `revision`.
+  /// While the gate is closed, `assign` refuses tasks of `revision`.
   public var gate = UpdateGate.open
-  /// Keeps the gate closed, whatever the service's own command does. Invariant: it is nil while the gate is open.
+  /// The wait keeps the gate closed, whatever the service's own command does. Invariant: it is nil while the
+  /// gate is open.
   public var wait: UpdateWait?
   /// For the job of an update command: its service, in the same stack. No stack file lists such a job.
   public var updatedService: String?
-  /// The routes that it is handing over to other targets.
+  /// The routes that the service is handing over to other targets.
   public var keptRoutes: [KeptRoute] = []
   /// A deploy has removed it, and it stays only for `keptRoutes`.
   public var isLeaving = false
-  /// Nil unless it has several replicas that need the same files in a named volume.
+  /// The replicas' placement, or nil unless the service has several replicas that need the same files in a
+  /// named volume.
   public var replicaPlacement: ReplicaPlacement?
-  /// The entry that created it; 0 if that was below `FeatureLevel.keepsAnonymousVolumes`.
+  /// The entry that created the service; 0 if that was below `FeatureLevel.keepsAnonymousVolumes`.
   public var createdAt: UInt64 = 0
-  /// Sorted by slot. Only slots that have written to an anonymous volume have an entry.
+  /// The slots' data, sorted by slot. Only slots that have written to an anonymous volume have an entry.
   public var slotData: [SlotData] = []
   /// The entry that began an update or a rollback whose end has yet to flush the stack's caches; 0 if there is none.
   public var unflushedUpdate: UInt64 = 0
@@ -192,7 +196,7 @@ public struct Rollout: Hashable, Sendable {
 
   /// Why a service returns to an earlier revision.
   public enum Cause: Hashable, Sendable, CustomStringConvertible {
-    /// By an operator. It ends as `completed`: nothing has failed.
+    /// An operator has requested the rollback. It ends as `completed`: nothing has failed.
     case requested
     case failure(FailureText)
 
@@ -206,7 +210,7 @@ public struct Rollout: Hashable, Sendable {
   public var phase: Phase
   /// Tasks of the new revision that failed.
   public var failures: Int
-  /// It has replaced all tasks, and stays `updating` for the sake of its `DeployGroup`.
+  /// Whether the rollout has replaced all tasks, and stays `updating` for the sake of its `DeployGroup`.
   /// Invariant: it is set in no other phase.
   public var isFinished = false
 

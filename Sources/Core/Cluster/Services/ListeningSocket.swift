@@ -24,7 +24,7 @@ extension ContainerObservation {
   /// Whether the program is known to accept connections from outside its container.
   public var listensOnPort: Bool { (listeners ?? []).contains(where: isReachable) }
 
-  /// See `TaskReport.listeningPorts`.
+  /// The ports on which the container listens: see `TaskReport.listeningPorts`.
   public var listeningPorts: [Int] {
     let ports = Set((listeners ?? []).filter(isReachable).map(\.port))
     return ports.count <= Self.reportedPorts ? ports.sorted() : []
@@ -60,7 +60,7 @@ public struct PortDiagnosis: Sendable {
     }
   }
 
-  /// Nil if there is nothing to report.
+  /// The diagnosis as text, or nil if there is nothing to report.
   ///
   /// - Parameter place: follows the ports, such as " on a, b".
   public func text(place: String = "") -> String? {

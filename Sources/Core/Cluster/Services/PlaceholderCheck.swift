@@ -2,7 +2,7 @@ import TextTemplates
 
 /// Evaluates the placeholders of one service for an imaginary task, without building their results.
 public struct PlaceholderCheck {
-  /// The limit on their total size. The values that they pass to functions count too.
+  /// The limit on the placeholders' total size. The values that they pass to functions count too.
   public static let maximumBytes = 256 << 10
 
   /// The actions that cannot be evaluated. Incomplete if `isTooLarge`.
@@ -29,7 +29,7 @@ public struct PlaceholderCheck {
 }
 
 extension Service {
-  /// Why its placeholders cannot be filled in; nil if they can.
+  /// Why the service's placeholders cannot be filled in; nil if they can.
   func placeholderRefusal(at level: FeatureLevel) -> String? {
     guard level >= .limitsPlaceholders else {
       return refusal(ofUnknown: releasedUnknownPlaceholders(at: level))

@@ -123,11 +123,12 @@ extension TaskTemplate {
     return filled
   }
 
-  /// More than Linux passes to a process by default. It bounds the templates that `PlaceholderCheck` has not: those of
-  /// older entries, and earlier revisions whose service has got larger labels since.
+  /// The limit is more than Linux passes to a process by default. It bounds the templates that
+  /// `PlaceholderCheck` has not: those of older entries, and earlier revisions whose service has got larger
+  /// labels since.
   private static let maximumFilledBytes = 2 << 20
 
-  /// Checks all of its texts, in the order of its fields.
+  /// Checks all of the template's texts, in the order of its fields.
   public func checkPlaceholders(serviceLabels: [Setting], limit: Int = PlaceholderCheck.maximumBytes)
     -> PlaceholderCheck
   {
@@ -146,7 +147,7 @@ extension TaskTemplate {
     return braced.filter { $0.placeholder?.isBasic != true }.map { String($0.text) }
   }
 
-  /// All that are known, with their braces.
+  /// All placeholders that are known, with their braces.
   public static var placeholders: [String] {
     Placeholder.allCases.map { "{{\($0.rawValue)}}" } + ["{{index .Service.Labels \"NAME\"}}"]
   }
@@ -158,7 +159,7 @@ extension TaskTemplate {
     return texts
   }
 
-  /// All texts that Docker treats as templates.
+  /// Visits all texts that Docker treats as templates.
   private mutating func forEachTemplate(_ body: (inout String) -> Void) {
     func visit(_ settings: inout [Setting]) {
       for index in settings.indices { body(&settings[index].value) }

@@ -20,11 +20,12 @@ public struct ContainerObservation: Hashable, Sendable {
     /// The driver knows no command to run, or the engine's own check has passed.
     case unavailable
     case pending
-    /// The driver remembers that across restarts of `tercetd`.
+    /// An early check has passed. The driver remembers that across restarts of `tercetd`.
     case passed
     /// A check has failed since the last pass. The reconciler derives that; no driver reports it.
     case contradicted
-    /// So many checks have failed since the last pass that its update fails. The reconciler derives that too.
+    /// So many checks have failed since the last pass that the task's update fails. The reconciler derives
+    /// that too.
     case refuted
   }
 
@@ -37,7 +38,7 @@ public struct ContainerObservation: Hashable, Sendable {
     public init() {}
   }
 
-  /// From the container's labels, like `identity`.
+  /// The task, from the container's labels, like `identity`.
   public var task: TaskID
   public var identity: TaskIdentity
   public var name: String
@@ -45,18 +46,20 @@ public struct ContainerObservation: Hashable, Sendable {
   public var container: String
   public var condition: Condition
   public var health: Health
-  /// It is unhealthy, and has passed its check before. The driver remembers that across restarts of `tercetd`.
+  /// Whether the container is unhealthy, and has passed its check before. The driver remembers that across
+  /// restarts of `tercetd`.
   public var wasHealthy = false
   public var earlyCheck = EarlyCheck.unavailable
-  /// The driver need not tell them unless the container is starting.
+  /// The driver need not tell these rules unless the container is starting.
   public var checkRules = CheckRules()
   /// When the engine began the last failed check of the starting container, like `startedMilliseconds`; 0 if none has failed.
   public var failedCheckMilliseconds: Int64 = 0
   /// Where the node reaches its ports; nil before it runs.
   public var address: String?
-  /// Milliseconds since 1970 by the engine's clock; 0 before it ran.
+  /// The time of the start, in milliseconds since 1970 by the engine's clock; 0 before it ran.
   public var startedMilliseconds: Int64 = 0
-  /// Nil if the driver has not read them; it repeats that less often as the container gets older.
+  /// The listening sockets, or nil if the driver has not read them; it repeats that less often as the
+  /// container gets older.
   public var listeners: [ListeningSocket]?
   /// `retries` × (`interval` + `timeout`) of the health check that the engine runs, which may be the image's. The driver
   /// need not tell it unless the container is unhealthy.
@@ -64,8 +67,8 @@ public struct ContainerObservation: Hashable, Sendable {
   /// For how long the unhealthy container has been watched without a sign of progress, such as an answer to a request.
   /// Nil if it is not unhealthy, or the driver cannot see its progress.
   public var stall: Duration?
-  /// The `MountObservation.instance` of each shared volume that it was created with. The driver observes an instance before
-  /// any container that has it.
+  /// The `MountObservation.instance` of each shared volume that the container was created with. The driver
+  /// observes an instance before any container that has it.
   public var sharedMounts: [String] = []
 
   public init(
@@ -82,7 +85,8 @@ public struct ContainerObservation: Hashable, Sendable {
 
   public var hasExited: Bool { if case .exited = condition { true } else { false } }
 
-  /// It runs and has passed an early check, and the engine has no verdict yet. A later check may have failed.
+  /// Whether the container runs and has passed an early check, and the engine has no verdict yet. A later
+  /// check may have failed.
   public var hasPassedEarly: Bool {
     condition == .running && health == .starting && earlyCheck != .unavailable && earlyCheck != .pending
   }
@@ -105,7 +109,7 @@ public struct BalancerObservation: Hashable, Sendable {
   public var closed: [TaskServer]
   /// The address of each task that has a server, whatever its checks say.
   public var addresses = SortedMap<TaskID, String>()
-  /// Those that HAProxy cannot load. An earlier pair of the same name stays in use.
+  /// The certificates that HAProxy cannot load. An earlier pair of the same name stays in use.
   public var refusedCertificates: [RefusedCertificate] = []
 
   public init(serving: [TaskServer], closed: [TaskServer] = []) {
@@ -133,15 +137,16 @@ public struct TaskReport: Hashable, Sendable {
   public enum Phase: Hashable, Sendable {
     /// The container is being created.
     case preparing
-    /// It runs and has not passed its first health check; or it is no longer desired and gets no traffic.
+    /// The task runs and has not passed its first health check; or it is no longer desired and gets no
+    /// traffic.
     case starting
-    /// It runs and is healthy, but no traffic reaches it yet, or it still waits for a port.
+    /// The task runs and is healthy, but no traffic reaches it yet, or it still waits for a port.
     case healthy
-    /// It runs, is healthy, and receives traffic at the published ports that it uses.
+    /// The task runs, is healthy, and receives traffic at the published ports that it uses.
     case serving
-    /// It runs and fails its health check.
+    /// The task runs and fails its health check.
     case unhealthy
-    /// It ended. `succeeded`: by itself with code 0.
+    /// The task has ended. `succeeded`: by itself with code 0.
     case ended(succeeded: Bool, message: FailureText)
 
     public var hasEnded: Bool { if case .ended = self { true } else { false } }
@@ -150,35 +155,37 @@ public struct TaskReport: Hashable, Sendable {
   public var task: TaskID
   /// The container's name.
   public var name: String
-  /// Nil from a node of a release up to 95c5fab4, so ask `isOf`.
+  /// The task's identity, or nil from a node of a release up to 95c5fab4, so ask `isOf`.
   public var identity: TaskIdentity?
   public var phase: Phase
   /// The published ports at which the healthy task has accepted no connection for a while.
   public var closedPorts: [Int] = []
   /// Where the program listens instead of a port that is closed, or that the unhealthy task should have opened.
   public var strayListeners: [String] = []
-  /// It is not ready, and has had the same `strayListeners` for so long that it is no slow starter.
+  /// Whether the task is not ready, and has had the same `strayListeners` for so long that it is no slow
+  /// starter.
   public var listensElsewhere = false
   /// The first 16 ports that a serving task has opened beside its balanced ones, as for metrics.
   public var sidePorts: [Int] = []
   /// Docker's ID of the container; empty before it is created, and for an orphan.
   public var container = ""
-  /// It is unhealthy, and has passed its check before, perhaps early, so it may only be busy.
+  /// True if the task is unhealthy, and has passed its check before, perhaps early, so it may only be busy.
   public var wasHealthy = false
-  /// It is unhealthy, and gets traffic because no other task of its service serves.
+  /// Whether the task is unhealthy, and gets traffic because no other task of its service serves.
   public var isLastResort = false
-  /// It is unhealthy, and has shown no progress for as long as its check takes to fail. An orphan may be hung too.
+  /// Whether the task is unhealthy, and has shown no progress for as long as its check takes to fail. An
+  /// orphan may be hung too.
   public var isHung = false
-  /// Its program accepts TCP connections on an address that other containers can reach.
+  /// Whether the task's program accepts TCP connections on an address that other containers can reach.
   public var listensOnPort = false
   /// The ports of `listensOnPort`, sorted. Empty if there are more than 64, and from a node of 0.6.0.
   public var listeningPorts: [Int] = []
-  /// It is not ready, because it does not listen yet as the service's other tasks do.
+  /// Whether the task is not ready, because it does not listen yet as the service's other tasks do.
   public var awaitsPorts = false
   /// The ports of `awaitsPorts`, as far as their numbers are known.
   public var missingPorts: [Int] = []
-  /// It has passed only an early check, and never the engine's own. If a check has failed since, it is `starting`
-  /// again, or `unhealthy`.
+  /// Whether the task has passed only an early check, and never the engine's own. If a check has failed
+  /// since, it is `starting` again, or `unhealthy`.
   public var awaitsOwnCheck = false
 
   public init(task: TaskID, name: String, phase: Phase) {

@@ -3,7 +3,7 @@ public import Raft
 // MARK: One-off containers
 
 extension DesiredTask {
-  /// Whether it is one of `State.oneOffs`.
+  /// Whether the task is one of `State.oneOffs`.
   public var isOneOff: Bool { slot == 0 }
 }
 

@@ -1,9 +1,9 @@
 /// A container to create and start, with its networks and volumes. Any of these may exist already.
 public struct TaskLaunch: Hashable, Sendable {
   public var task: DesiredTask
-  /// With all placeholders filled in.
+  /// The template, with all placeholders filled in.
   public var template: TaskTemplate
-  /// For the image's registry.
+  /// The login for the image's registry.
   public var login: RegistryLogin?
   /// Why the node could not get the image. If it is still missing, the launch fails with this, and is recorded so.
   public var imageFailure: FailureText?
@@ -12,7 +12,7 @@ public struct TaskLaunch: Hashable, Sendable {
   public var networks: [String]
   /// The cluster's identity: the label by which the node knows its own containers.
   public var cluster: String
-  /// Nil for a task that is not on the cluster network.
+  /// The task's interface, or nil for a task that is not on the cluster network.
   public var network: TaskInterface?
   /// The contents of the template's secrets and configs.
   public var secrets: [SecretFileContent] = []
@@ -20,7 +20,7 @@ public struct TaskLaunch: Hashable, Sendable {
   public var startsOnce = false
   /// Nobody waits for it, so on a busy node it yields the CPU to the tasks that serve visitors.
   public var isBackground = false
-  /// The node checks these before the container mounts anything.
+  /// The node checks these proofs before the container mounts anything.
   public var volumes: [VolumeProof] = []
   /// The mounts that serve the template's shared volumes. The container gets no other generation.
   public var sharedMounts: [SharedMount.ID] = []
@@ -47,7 +47,7 @@ extension State {
   /// Whether a service's tasks run to completion, so that starting one again would repeat its work.
   public func startsOnce(_ name: ServiceName) -> Bool { services[name]?.startsOnce == true }
 
-  /// Nil if the task's revision or node is unknown.
+  /// The task's launch, or nil if the task's revision or node is unknown.
   public func launch(of task: DesiredTask, cluster: String) -> TaskLaunch? {
     guard var template = services[task.service]?.template(of: task.revision),
       let node = nodes[task.node]?.description
@@ -102,6 +102,6 @@ extension State {
 }
 
 extension ServiceState {
-  /// See `State.startsOnce`.
+  /// Whether the service's tasks start only once: see `State.startsOnce`.
   public var startsOnce: Bool { isJob || specification.runsToCompletion }
 }

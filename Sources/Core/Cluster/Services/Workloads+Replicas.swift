@@ -59,7 +59,8 @@ extension ServiceMap {
     }
   }
 
-  /// Nil also for a service that a deploy has removed, and that only hands its routes over.
+  /// The deployed service. Nil also for a service that a deploy has removed, and that only hands its routes
+  /// over.
   private func deployed(_ service: String, in stack: String) -> Service? {
     guard let state = self[ServiceName(stack: stack, service: service)], !state.isLeaving else { return nil }
     return state.specification

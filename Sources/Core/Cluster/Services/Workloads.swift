@@ -75,7 +75,7 @@ public struct Workloads {
 }
 
 extension Service {
-  /// Whether its deploy begins an update of the deployed service.
+  /// Whether this service's deploy begins an update of the deployed service.
   public func replacesTasks(of deployed: Service) -> Bool {
     template != deployed.template || routes.changesPorts(of: deployed.routes)
   }

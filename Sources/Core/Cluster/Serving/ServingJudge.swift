@@ -18,14 +18,15 @@ public struct ServingJudge: Sendable {
   private static let heardWithin = Duration.seconds(1)
   /// By then every manager that does not hear a node either has said so.
   private static let vouchedAfter = Duration.milliseconds(2_500)
-  /// Less than a probe takes for a verdict. A node may count as lost only much later.
+  /// This silence is shorter than the time that a probe takes for a verdict. A node may count as lost only
+  /// much later.
   private static let silenceOfCutOffNode = Duration.seconds(5)
 
   private let state: State
-  /// Looked up only, never iterated.
+  /// The map is looked up only, never iterated.
   private let evidence: [String: Evidence]
   private let maximumAge: Duration
-  /// Nil for the visitors of all stacks.
+  /// The stack whose ingress is judged, or nil for the visitors of all stacks.
   private let ingress: String?
   private let publishers: [(name: ServiceName, ports: [Port])]
   /// The pairs of running managers of which one does not hear the other.
@@ -33,7 +34,7 @@ public struct ServingJudge: Sendable {
   /// The nodes on which the leader is about to have databases serve, by database.
   package var plannedPrimaries = SortedMap<String, String>()
   private var paths = DataPathVerdicts([:])
-  /// Empty unless something is out of reach.
+  /// The dependencies, which are empty unless something is out of reach.
   private var dependencies = ServingDependencies()
 
   /// - Parameters:

@@ -12,7 +12,8 @@ public enum SettingsChange: Hashable, Sendable {
   case initialize(Tolerance)
   /// Every guard has the tolerance that this entry chose.
   case endFormerTolerance(replacedAt: Index)
-  /// From `tercet cluster recover --from` with the exported cluster, and from `tercet cluster confirm`.
+  /// A stage of the recovery, from `tercet cluster recover --from` with the exported cluster, and from
+  /// `tercet cluster confirm`.
   case recovery(RecoveryStage, of: String = "")
 
   var summary: String {

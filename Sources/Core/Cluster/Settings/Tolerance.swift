@@ -5,7 +5,7 @@ public import WireFormat
 ///
 /// Every time that leads to a destructive step derives from it. The times that only steer new requests do not.
 public struct Tolerance: Hashable, Comparable, Sendable {
-  /// Also the tolerance of clusters that were created before it became a setting.
+  /// The shortest tolerance is also the tolerance of clusters that were created before it became a setting.
   public static let shortest = Tolerance(.milliseconds(600))
   /// Cloud providers freeze a machine for up to 5 s while they migrate it.
   public static let standard = Tolerance(.seconds(5))
@@ -16,7 +16,7 @@ public struct Tolerance: Hashable, Comparable, Sendable {
 
   public init(_ duration: Duration) { self.duration = duration }
 
-  /// From a guard's lease. An earlier release sends 0.
+  /// Reads the tolerance from a guard's lease. An earlier release sends 0.
   public init(leasedMilliseconds: Int) {
     self = min(max(Self(.milliseconds(leasedMilliseconds)), .shortest), .longest)
   }
@@ -42,7 +42,7 @@ public struct Tolerance: Hashable, Comparable, Sendable {
 }
 
 extension Tolerance: CustomStringConvertible {
-  /// Such as `5s` or `600ms`.
+  /// The tolerance as text, such as `5s` or `600ms`.
   public var description: String {
     duration.milliseconds % 1_000 == 0 ? "\(duration.milliseconds / 1_000)s" : "\(duration.milliseconds)ms"
   }

@@ -1,9 +1,9 @@
 /// A node's mount of a shared volume: the processes that serve one generation of its file system.
 public struct SharedMount: Hashable, Sendable {
   public struct ID: Hashable, Sendable {
-    /// `SharedVolumeSpecification.source`.
+    /// The value of `SharedVolumeSpecification.source`.
     public var source: String
-    /// `SharedVolume.generation`.
+    /// The value of `SharedVolume.generation`.
     public var generation: UInt64
 
     public init(source: String, generation: UInt64) {
@@ -27,21 +27,22 @@ public struct SharedMount: Hashable, Sendable {
 /// A mount as its node sees it.
 public struct MountObservation: Hashable, Sendable {
   public enum Condition: UInt64, Hashable, Sendable {
-    /// It has not answered yet. It waits for its database for as long as that takes.
+    /// The mount has not answered yet. It waits for its database for as long as that takes.
     case starting = 0
     /// The file system answers, and lacks the volume's directory: see `SharedVolume.Fill`.
     case unfilled = 1
     case ready = 2
-    /// Its processes answer, and wait for the database.
+    /// The mount's processes answer, and wait for the database.
     case waiting = 3
-    /// Its processes have ended or hang. It never serves again.
+    /// The mount's processes have ended or hang. It never serves again.
     case failed = 4
   }
 
   public var id: SharedMount.ID
-  /// Differs for each start of a mount, also across reboots. A container keeps the instance that it was created with.
+  /// The instance differs for each start of a mount, also across reboots. A container keeps the instance that
+  /// it was created with.
   public var instance: String
-  /// `SharedMount.address`.
+  /// The value of `SharedMount.address`.
   public var address: String
   public var condition: Condition
   /// The reason for `failed`, or the last obstacle in `starting` and `waiting`; empty if there is none.

@@ -6,9 +6,9 @@ public import Raft
 /// its `Fill` puts it in force, and marks every mount of the name as `Mount.isShared`.
 public struct SharedVolume: Hashable, Sendable {
   public var stack: String
-  /// Without its secret.
+  /// The volume's specification, without its secret.
   public var specification: SharedVolumeSpecification
-  /// Empty on a worker that has no use for the volume.
+  /// The volume's secret, empty on a worker that has no use for the volume.
   var secret: String
   /// Whether the stack's file still has it.
   public var isDeclared = true
@@ -18,19 +18,19 @@ public struct SharedVolume: Hashable, Sendable {
   /// The data that this generation belongs to; nil while the database has none.
   var data: DataIdentity?
   public var isInForce = false
-  /// Invariant: a volume that is neither in force nor deleted has one.
+  /// Invariant: a volume that is neither in force nor deleted has a fill.
   public var fill: Fill?
   /// The record stays until the primary has dropped the store.
   public var isDeleted = false
 
   struct DataIdentity: Hashable, Sendable {
     var systemIdentifier: UInt64
-    /// `Lineage.since`.
+    /// The value of `Lineage.since`.
     var since: UInt64
   }
 
   public var source: String { specification.source }
-  /// `stack/volume`.
+  /// The name, as `stack/volume`.
   public var name: String { "\(stack)/\(specification.name)" }
   public var mountID: SharedMount.ID { SharedMount.ID(source: source, generation: generation) }
   public var stopsServices: Bool { fill?.attempt?.stopsServices ?? false }
@@ -56,7 +56,7 @@ extension SharedVolume {
   /// A failed attempt returns to `waiting`. A volume in force needs a fill again if a restore or a copy has left its
   /// database without the file system.
   public struct Fill: Hashable, Sendable {
-    /// Nil while it waits.
+    /// The current attempt, or nil while the fill waits.
     public var attempt: Attempt?
     public var failures = 0
     public var lastFailure: FailureText?
@@ -72,9 +72,9 @@ extension SharedVolume {
       case finishing = 1
     }
 
-    /// The index of the entry that began it.
+    /// The index of the entry that began the attempt.
     public var id: Index
-    /// As `BackupRun.token`.
+    /// The token, as `BackupRun.token`.
     public var token: String
     public var node: String
     /// The node's local volume; nil if the volume begins empty.
@@ -93,7 +93,7 @@ public enum SharingChange: Hashable, Sendable {
   case delete
   // MARK: Decisions of the leader
   case beginAttempt(node: String)
-  /// By `Attempt.stepID`.
+  /// Ends a step, named by `Attempt.stepID`.
   case endStep(String, BackupOutcome)
   /// A mount of this generation has found the file system with or without the volume's directory.
   case found(generation: UInt64, isFilled: Bool)

@@ -145,7 +145,7 @@ extension State {
     return .accepted
   }
 
-  /// Returns whether it has begun.
+  /// Returns whether the attempt has begun.
   private mutating func beginAttempt(for volume: SharedVolume, on node: String, time: Int64) -> Bool {
     var attempt = SharedVolume.Attempt(
       id: appliedIndex, token: "\(appliedIndex)-\(log.runSuffix(time: time))", node: node, phase: .copying)

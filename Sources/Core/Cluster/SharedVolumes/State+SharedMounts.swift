@@ -25,12 +25,13 @@ extension SharedVolumeMap {
 }
 
 extension TaskTemplate {
-  /// The sources of its shared volumes.
+  /// The sources of the template's shared volumes.
   public var sharedSources: [String] { mounts.filter(\.isShared).map(\.source) }
 }
 
 extension Service {
-  /// Whether the two are equal but for `Mount.isShared` and `replicaOrigin`, which no operator has written.
+  /// Whether the two services are equal but for `Mount.isShared` and `replicaOrigin`, which no operator has
+  /// written.
   func isDeclared(like other: Service?) -> Bool {
     guard let other else { return false }
     let unshared = SharedVolumeMap()
@@ -55,7 +56,7 @@ extension State {
     }
   }
 
-  /// Nil until the volume's database has an address.
+  /// The volume's mount, or nil until the volume's database has an address.
   public func sharedMount(of source: String) -> SharedMount? {
     guard let volume = sharedVolumes[source], !volume.isDeleted, let network, network.isActive,
       let service = databases[volume.specification.database]?.specification.service,

@@ -115,7 +115,7 @@ extension State {
     return found?.0
   }
 
-  /// Returns whether anything changed.
+  /// Declares the stack's shared volumes, and returns whether anything changed.
   mutating func declareSharedVolumes(of stack: Stack) -> Bool {
     let before = sharedVolumes
     let declared = stack.sharedVolumes ?? []

@@ -18,7 +18,7 @@ extension Mount {
     if case .volume = kind { return true } else { return isLocalStorage }
   }
 
-  /// Whether it is a volume or a host path, and with `writing` whether the task may write to it.
+  /// Whether the mount is a volume or a host path, and with `writing` whether the task may write to it.
   public func isStorage(writing: Bool) -> Bool { kind != .temporary && !(writing && isReadOnly) }
 
   /// The source without repeated or trailing slashes, so that two spellings of a path are equal.
@@ -26,7 +26,8 @@ extension Mount {
     kind == .bind ? "/" + source.split(separator: "/").joined(separator: "/") : source
   }
 
-  /// The key of its `LocalVolume`. A name that is filled in differently for each service stands for a volume of each.
+  /// The key of the mount's `LocalVolume`. A name that is filled in differently for each service stands for a
+  /// volume of each.
   func volumeName(for service: ServiceName) -> String { Self.volumeName(of: storageName, for: service) }
 
   static func volumeName(of source: String, for service: ServiceName) -> String {
@@ -66,7 +67,7 @@ extension TaskTemplate {
     mounts.filter { !(writing && $0.isReadOnly) && $0.isLocalStorage }.map { $0.volumeName(for: service) }
   }
 
-  /// Whether one of the two writes to local storage that the other one mounts.
+  /// Whether one of the two templates writes to local storage that the other one mounts.
   public func sharesVolume(with other: TaskTemplate) -> Bool {
     localVolumes.sharesVolume(with: other.mounts.map(\.storageName))
       || other.localVolumes.sharesVolume(with: mounts.map(\.storageName))
@@ -95,7 +96,7 @@ extension ServiceState {
   /// The templates from which tasks may still be made, the current one first.
   var liveTemplates: [TaskTemplate] { [specification.template, outgoing].compactMap(\.self) }
 
-  /// Those of `liveTemplates`; sorted.
+  /// The volume names of `liveTemplates`; sorted.
   func volumeNames(for name: ServiceName, writing: Bool = false) -> [String] {
     Set(liveTemplates.flatMap { $0.volumeNames(for: name, writing: writing) }).sorted()
   }
@@ -109,14 +110,14 @@ extension ServiceState {
   /// Whether the service has to stay on the node where its first task runs.
   public var needsPin: Bool { followsVolumes && hasLocalVolumes }
 
-  /// Whether it runs only where the data of its volumes is.
+  /// Whether the service runs only where the data of its volumes is.
   public var followsVolumes: Bool {
     specification.isSingle ? !specification.isMovable : replicaPlacement == .pinned
   }
 }
 
 extension Service {
-  /// Whether it has one replica at most.
+  /// Whether the service has one replica at most.
   public var isSingle: Bool { mode == .replicated(1) || mode == .replicated(0) }
 
   /// The key in `deploy.labels` that lets a service leave its local volumes behind.

@@ -1,7 +1,7 @@
 /// `ServiceMap.users(of:writing:)` for every volume and host path at once. Asking that for each volume would take time in
 /// proportion to the square of their number.
 struct MountIndex {
-  /// Both are looked up only, never iterated.
+  /// Both maps are looked up only, never iterated.
   private var users: [String: [ServiceName]] = [:]
   private var writers: [String: [ServiceName]] = [:]
 
@@ -15,10 +15,10 @@ struct MountIndex {
     }
   }
 
-  /// Sorted.
+  /// The volume's users, sorted.
   func users(of volume: String) -> [ServiceName] { users[volume] ?? [] }
 
-  /// Sorted.
+  /// The volume's writers, sorted.
   func writers(of volume: String) -> [ServiceName] { writers[volume] ?? [] }
 }
 

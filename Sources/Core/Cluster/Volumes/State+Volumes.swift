@@ -149,7 +149,7 @@ extension State {
     setServiceCaches()
   }
 
-  /// Its containers do not serve on as orphans either.
+  /// The service's containers do not serve on as orphans either.
   mutating func stopService(_ name: ServiceName) {
     vacate { $0.service == name }
     services.update(name) { $0.stoppedAt = appliedIndex }

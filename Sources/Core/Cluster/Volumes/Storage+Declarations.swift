@@ -1,7 +1,7 @@
 // The volumes that stack files declare.
 
 extension VolumeMap {
-  /// Nil if there are none.
+  /// The stack's volumes, or nil if there are none.
   public func specifications(ofStack stack: String) -> [VolumeSpecification]? {
     let own = values.filter { $0.stack == stack }.map(\.specification)
     return own.isEmpty ? nil : own
@@ -43,7 +43,7 @@ extension VolumeMap {
 }
 
 extension Storage {
-  /// Call it before the stack's services are recorded. Returns whether anything changed.
+  /// Call this before the stack's services are recorded. Returns whether anything changed.
   mutating func declareVolumes(of stack: Stack) -> Bool {
     let before = volumes
     removeVolumes(ofStack: stack.name)
@@ -59,7 +59,7 @@ extension Storage {
         volume.expected = known.expected
       } else if specification.backup != nil {
         let former = localVolumes[specification.source]?.formerBackups
-        // Under another key it has another repository.
+        // Under another key the volume has another repository.
         if let former, former.name == volume.name { volume.backups = former.backups }
         volume.awaitsRestore =
           former?.awaitsRestore == true || isImported && !wasWritten(specification.source)

@@ -2,7 +2,7 @@
 package struct VolumeIndex {
   private let storage: Storage
   private let mounts: MountIndex
-  /// Each follows from all volumes of its service. Looked up only, never iterated.
+  /// Each writer's place follows from all volumes of its service. The map is looked up only, never iterated.
   private var places: [ServiceName: Storage.WriterPlace] = [:]
 
   package init(_ storage: Storage) {
@@ -14,13 +14,13 @@ package struct VolumeIndex {
     }
   }
 
-  /// Sorted.
+  /// The volume's users, sorted.
   package func users(of source: String) -> [ServiceName] { mounts.users(of: source) }
 
-  /// Sorted.
+  /// The volume's writers, sorted.
   package func writers(of source: String) -> [ServiceName] { mounts.writers(of: source) }
 
-  /// See `Storage.dataNodes(ofVolume:)`.
+  /// The nodes with the volume's data: see `Storage.dataNodes(ofVolume:)`.
   package func dataNodes(of source: String) -> [String] {
     storage.dataNodes(ofVolume: source, writers: writers(of: source)) { places[$0] ?? .unpinned(hosts: []) }
   }

@@ -3,7 +3,8 @@ public struct VolumePlan: Hashable, Sendable {
   public var steps: [VolumeStep] = []
   /// The runs and moves that the node has a part in, also between its steps. The files of any other are deleted.
   public var tokens: [String] = []
-  /// The driver checks these now, after each launch and from time to time, and reports `Observation.volumeMarks`.
+  /// The driver checks these proofs now, after each launch and from time to time, and reports
+  /// `Observation.volumeMarks`.
   public var watched: [VolumeProof] = []
 
   public init() {}
@@ -41,10 +42,10 @@ public struct VolumeStep: Hashable, Sendable {
     case finish
   }
 
-  /// Differs for each phase.
+  /// The ID differs for each phase.
   public var id: String
   public var token: String
-  /// For the log, such as `volume shop/uploads`.
+  /// The subject for the log, such as `volume shop/uploads`.
   public var subject: String
   public var storage: [Mount]
   public var work: Work
@@ -84,15 +85,15 @@ public struct VolumeJob: Hashable, Sendable {
     self.run = run
   }
 
-  /// `stack/volume`.
+  /// The name, as `stack/volume`.
   public var name: String { "\(stack)/\(run.specification.name)" }
 }
 
 public struct VolumeStepReport: Hashable, Sendable {
   public var id: String
-  /// For operators, such as `copying files: 40%`.
+  /// The progress for operators, such as `copying files: 40%`.
   public var progress = ""
-  /// Nil while the step goes on.
+  /// The step's outcome, or nil while the step goes on.
   public var outcome: BackupOutcome?
 
   public init(id: String) { self.id = id }
@@ -101,7 +102,7 @@ public struct VolumeStepReport: Hashable, Sendable {
 extension VolumeSpecification: BackupSubject {}
 
 extension BackupRun {
-  /// For a volume's run.
+  /// The step's ID, for a volume's run.
   public var stepID: String { "\(token)/\(phase)" }
 }
 
@@ -244,7 +245,8 @@ extension Storage {
     return step
   }
 
-  /// Those that the cluster does not bring to the node, and whose names are known before a task has a place.
+  /// The paths that the cluster does not bring to the node, and whose names are known before a task has a
+  /// place.
   private func boundPaths(of group: [ServiceName]) -> [String] {
     let mounts = group.compactMap { services[$0] }.flatMap(\.liveTemplates).flatMap(\.mounts)
     let written = mounts.filter { !$0.isReadOnly && $0.isLocalStorage }.map(\.storageName)

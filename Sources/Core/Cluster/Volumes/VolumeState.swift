@@ -16,7 +16,7 @@ public struct VolumeState: Hashable, Sendable {
   public var backups = Backups()
   /// The data is only in the repository, so no service that mounts the volume starts.
   public var awaitsRestore = false
-  /// Set while a node looks whether it still has that data.
+  /// The data that a node is expected to have, set while the node looks whether it still has it.
   public var expected: ExpectedVolume?
 
   public init(stack: String, specification: VolumeSpecification) {
@@ -24,7 +24,7 @@ public struct VolumeState: Hashable, Sendable {
     self.specification = specification
   }
 
-  /// `stack/volume`.
+  /// The name, as `stack/volume`.
   public var name: String { "\(stack)/\(specification.name)" }
 
   /// Whether an in-place restore keeps the services stopped.
@@ -55,7 +55,7 @@ public struct VolumeMove: Hashable, Sendable {
 
   /// The index of the entry that began it.
   public var id: Index
-  /// As `BackupRun.token`.
+  /// The token, as `BackupRun.token`.
   public var token: String
   public var from: String
   public var to: String
@@ -66,7 +66,7 @@ public struct VolumeMove: Hashable, Sendable {
   public var phase = Phase.preparing
   /// When the services were stopped, in milliseconds since 1970; 0 before that.
   public var stoppedMilliseconds: Int64 = 0
-  /// Invariant: set exactly in the phase `ended`.
+  /// Invariant: the outcome is set exactly in the phase `ended`.
   public var outcome: BackupOutcome?
   /// The data is on `to`, even if the move fails. Set from `FeatureLevel.listsOperations`.
   public var isInstalled = false
@@ -80,7 +80,7 @@ public struct VolumeMove: Hashable, Sendable {
 /// Data that a node still has under a volume's name although another node's copy has replaced it. The node starts no
 /// task that mounts it until it has set that data aside.
 public struct StaleCopy: Hashable, Sendable {
-  /// Names the directory in which the data is kept.
+  /// The token names the directory in which the data is kept.
   public var token: String
   public var node: String
   public var storage: [Mount]
@@ -99,9 +99,9 @@ public enum HoldOwner: UInt64, Hashable, Sendable {
 
 /// An intent about the data of volumes.
 public enum VolumeChange: Hashable, Sendable {
-  /// By `stack/volume`. A run ends and advances by `endStep`.
+  /// A change of the backups of a volume, named by `stack/volume`. A run ends and advances by `endStep`.
   case backup(String, BackupChange)
-  /// Nil lets the cluster choose the node.
+  /// Moves a service. Nil lets the cluster choose the node.
   case move(ServiceName, to: String?)
   case cancelMove(ServiceName)
   /// A held stack runs no tasks, so that several restores take effect together. It need not be deployed yet.
@@ -116,9 +116,9 @@ public enum VolumeChange: Hashable, Sendable {
   // MARK: Decisions of the leader
   case confirm(VolumeConfirmation, node: String)
   case endSearches([VolumeSearch.Result])
-  /// By `VolumeStep.id`.
+  /// Ends a step, named by `VolumeStep.id`.
   case endStep(String, BackupOutcome)
-  /// The state decides how it goes on; the summary is only for the history.
+  /// The state decides how the batch goes on; the summary is only for the history.
   case advanceBatch(Index, summary: String)
 
   var summary: String {
@@ -157,7 +157,7 @@ public enum VolumeChange: Hashable, Sendable {
 }
 
 extension Mount {
-  /// Only what identifies and creates the storage.
+  /// The mount with only what identifies and creates the storage.
   var storage: Mount {
     var mount = Mount(kind: kind, source: storageName, target: "")
     mount.options = options

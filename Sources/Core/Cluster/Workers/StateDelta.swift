@@ -12,7 +12,7 @@ public struct StateDelta: Hashable, Sendable {
   /// Whether `changed` has the parts that are not maps. If not, nothing but the index and the purges has changed.
   public private(set) var changesState = false
   private var hasAccess = false
-  /// More purges wait than this delta holds.
+  /// Whether more purges wait than this delta holds.
   public private(set) var isBehind = false
 
   private static let purgesAtOnce = 2_000
@@ -138,7 +138,7 @@ public struct StateDelta: Hashable, Sendable {
 }
 
 extension State {
-  /// Nil if the node has no cache.
+  /// The oldest position of the node's caches, or nil if the node has no cache.
   public func oldestCachePosition(on node: String) -> Index? {
     caches.values.lazy.filter { $0.node == node }.map(\.position).min()
   }

@@ -8,7 +8,7 @@ import Timing
 public struct WorkerProjection: Sendable {
   private let full: State
   private let shared: State
-  /// Looked up only, never iterated.
+  /// The map is looked up only, never iterated.
   private let tasksByNode: [String: [DesiredTask]]
   /// The services whose update waits until the nodes have the new image.
   private let awaitingImages: [ServiceName]
@@ -55,7 +55,7 @@ public struct WorkerProjection: Sendable {
     awaitingImages = state.services.keys.filter { state.awaitedImage(of: $0) != nil }
   }
 
-  /// Without purges and without the applied index, which `StateDelta` adds.
+  /// The node's part of the state, without purges and without the applied index, which `StateDelta` adds.
   public func state(for node: String) -> State {
     var result = shared
     addPrivateImages(for: node, to: &result)
@@ -245,7 +245,7 @@ extension ServiceState {
 }
 
 extension JobState {
-  /// They may quote a task's settings.
+  /// The messages may quote a task's settings.
   fileprivate mutating func removeMessages() {
     for run in runs.indices {
       runs[run].reason = .unstated
@@ -266,7 +266,7 @@ extension Service {
 }
 
 extension TaskTemplate {
-  /// Whether it has no more than a worker gets without a task of it.
+  /// Whether the template has no more than a worker gets without a task of it.
   var mayBeWithheld: Bool {
     var part = routingPart(withImage: true)
     part.mounts = mounts

@@ -10,7 +10,7 @@ struct CacheReplacements: Hashable, Sendable {
     var time: Instant
   }
 
-  /// In the order of their times.
+  /// The recent replacements, in the order of their times.
   private var recent: [Record] = []
 
   /// The pause after a place's last replacement grows with the number of its replacements in `window`.

@@ -15,7 +15,7 @@ extension ServicePlan {
     case noRoom
     case backendDown(String)
 
-    /// How long it may last until the cache counts as stale, and commands stop waiting for it.
+    /// How long the obstacle may last until the cache counts as stale, and commands stop waiting for it.
     var patience: Duration {
       switch self {
       case .busy: .seconds(120)

@@ -20,7 +20,7 @@ extension Controllers {
         && (input.wallClockMilliseconds &- $0.orderedMilliseconds).magnitude < Self.orderCountsForMilliseconds
     }
     let failing = input.state.certificates.failingValidations
-    // Those that have failed most go last.
+    // The certificates that have failed most go last.
     for certificate in input.state.certificates.values.sorted(by: { $0.failures < $1.failures }) {
       if let change = nextChange(of: certificate, among: failing, input, &pass),
         !certificate.isForRoute || certificate.order != nil || running < Self.simultaneousRouteOrders
@@ -108,7 +108,7 @@ extension Controllers {
     let wasRestart = service.template(of: rollout.from) == service.template(of: rollout.to)
     let waiting = Condition.certificateOutdated(name)
     switch rollout.phase {
-    // Its group may take long.
+    // The rollout's group may take long.
     case .updating where rollout.isFinished: return hasCurrent
     case .updating, .rollingBack: return false
     case .completed: return hasCurrent

@@ -75,9 +75,10 @@ extension DatabaseDecision {
 
   /// The primary's node is heard, so its report decides.
   private mutating func failureOfServer(_ pair: Pair) -> DatabaseTransition.Reason? {
-    // Its data lacks acknowledged commits, as after a return to a snapshot.
+    // The primary's data lacks acknowledged commits, as after a return to a snapshot.
     if copies.lack(of: pair.primary) != nil { return .primaryBehind }
-    // It has rebooted, and stays stopped only until its secondary reports or `relax_after` has passed.
+    // The primary has rebooted, and stays stopped only until its secondary reports or `relax_after` has
+    // passed.
     if copies.awaitsComparison(pair.primary) { return nil }
     // A promotion cannot be taken back, and freeing space on the primary would no longer help.
     let secondaryHealth = lastSeen(on: pair.secondary)?.health

@@ -18,8 +18,8 @@ extension DatabaseDecision {
       ? switchOverForVisitors(pair, after: lasted) : failOverForVisitors(pair, after: lasted)
   }
 
-  /// It does not apply while the database is in doubt: after `tercetd recover`, the log may lack steps of the database,
-  /// until both servers are seen in step.
+  /// This rule does not apply while the database is in doubt: after `tercetd recover`, the log may lack steps
+  /// of the database, until both servers are seen in step.
   func visitorsReachOnlySecondary(_ pair: Pair) -> Bool {
     input.onlyOutsideReaches(pair.secondary, not: pair.primary) && !database.isInDoubt
   }

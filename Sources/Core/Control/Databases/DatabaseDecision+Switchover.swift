@@ -12,11 +12,13 @@ extension DatabaseDecision {
   /// Whether a working primary may be stopped in favour of a server.
   enum Readiness {
     case ready
-    /// It could be promoted, but would first replay WAL for seconds.
+    /// The secondary could be promoted, but would first replay WAL for seconds.
     case lagging
-    /// It is hung or damaged, has a full disk or a paused replay, or lacks the database's locale or programs.
+    /// The secondary is hung or damaged, has a full disk or a paused replay, or lacks the database's locale
+    /// or programs.
     case unfit
-    /// Its node is silent, or does not observe it. Such a node may not promote it either, so the primary keeps running.
+    /// The secondary's node is silent, or does not observe it. Such a node may not promote it either, so the
+    /// primary keeps running.
     case unreported
   }
 
@@ -96,7 +98,7 @@ extension DatabaseDecision {
       // A server that is down before its node has begun to stop it has crashed.
       return promote(pair, because: delaysStop(pair.primary) ? .primaryLost : .slowShutdown)
     }
-    // It has crashed, and nothing takes its place.
+    // The primary has crashed, and nothing takes its place.
     guard seen.server == .stopped, mayRestart else { return nil }
     return hasHeld(shuttingDown, for: settings.databaseRestartWithin) ? abandon(pair) : nil
   }

@@ -94,7 +94,7 @@ extension DatabaseDecision {
     return missing.isEmpty ? nil : .missingFiles
   }
 
-  /// Nil unless an operator has asked the database to leave the node.
+  /// The reason for leaving, or nil unless an operator has asked the database to leave the node.
   func reason(toLeave name: String) -> DatabaseTransition.Reason? {
     guard let node = input.state.nodes[name] else { return nil }
     if !database.belongs(on: node) {

@@ -12,9 +12,9 @@ extension DatabaseDecision {
     let isLost: Bool
     /// The other member; nil during a promotion.
     let partner: String?
-    /// Set if the node's report shows that its data lacks commits.
+    /// The data's obstacle, set if the node's report shows that its data lacks commits.
     let ownLack: CopyObstacle?
-    /// Likewise for the partner.
+    /// The partner's obstacle, set if its report shows that its data lacks commits.
     let partnersLack: CopyObstacle?
   }
 

@@ -141,7 +141,7 @@ extension DatabaseDecision {
       shortened = node
     }
     guard haveAllReported else { return nil }
-    // Its server does not start until an operator accepts the loss.
+    // That node's server does not start until an operator accepts the loss.
     if let shortened { return .rolledBack(upgrade.id, node: shortened) }
     let reason = "no reachable node has both the old data and the programs of Postgres \(upgrade.from)"
     return .failed(upgrade.id, reason: FailureText(reason))

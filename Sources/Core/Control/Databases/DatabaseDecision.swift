@@ -28,7 +28,7 @@ struct DatabaseDecision {
   /// silent node, and for one whose driver has not observed this database.
   let copies: DatabaseCopies
   let flapDamper: FlapDamper
-  /// Nil until the outside probe has moved this database.
+  /// The moves, or nil until the outside probe has moved this database.
   var outsideMoves: OutsideMoves?
   /// A timer runs only while every pass asks for it, so the order of a rule's conditions matters.
   var timers: Timers

@@ -24,7 +24,7 @@ struct DowntimeWatch {
   }
 
   private let former: ServiceMap
-  /// Looked up only.
+  /// The changed services. The set is looked up only.
   private let changed: Set<ServiceName>
   /// The ports of routes that a changed service publishes itself, before the deploy or after it.
   private let contestedRoutePorts: [Port]

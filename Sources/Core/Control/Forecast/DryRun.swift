@@ -8,7 +8,7 @@ struct DryRun {
   /// Updates keep their own parallelism for this many passes, which shows their downtime. Then they replace all
   /// remaining tasks at once, so that the number of passes does not grow with the replicas.
   private static let exactPasses = 24
-  /// Enough to start `Service.maximumReplicas`, with room to spare.
+  /// Enough passes to start `Service.maximumReplicas`, with room to spare.
   private static let maximumPasses = 100
   /// A task's ID has 14 bits for its position in the entry.
   private static let maximumAssignments = 1 << 14
@@ -17,7 +17,7 @@ struct DryRun {
   /// The tasks for which the last pass has found no node.
   private(set) var unplaceable: [Unplaceable] = []
   private(set) var hasChangedTasks = false
-  /// By node: the parts of its real report that the scheduler reads.
+  /// The parts of each node's real report that the scheduler reads, by node.
   private var conditions = SortedMap<String, Report>()
   /// The services that have a task which listens on a port. Looked up only.
   private var listening: Set<ServiceName> = []
@@ -93,7 +93,7 @@ struct DryRun {
     return makeInput(for: &controllers)
   }
 
-  /// Returns whether the pass has changed the state.
+  /// Runs one pass, and returns whether it has changed the state.
   private mutating func runPass() -> Bool {
     releaseAddresses()
     var controllers = Controllers()
@@ -129,7 +129,7 @@ struct DryRun {
     if !ended.isEmpty { _ = apply(.network(.release(ended))) }
   }
 
-  /// Returns whether the intent was accepted.
+  /// Applies the intent, and returns whether it was accepted.
   private mutating func apply(_ intent: Intent) -> Bool {
     let proposal = Proposal(request: nil, origin: "controller/plan", wallClockMilliseconds: 0, intent: intent)
     return state.apply(proposal, at: state.appliedIndex + 1).outcome == .accepted

@@ -12,17 +12,17 @@ public struct Forecast {
 
   /// The effect of a zone's loss on a service that has all of its tasks there, or on a job.
   public enum Impact: Hashable, Sendable {
-    /// It is down until a task has started in another zone.
+    /// The service is down until a task has started in another zone.
     case restarts
-    /// It is down until the zone returns.
+    /// The service is down until the zone returns.
     case stops(reason: String)
   }
 
   private static let noEligibleNode = "no available node fits its constraints"
 
-  /// Sorted by service.
+  /// The shortfalls, sorted by service.
   public private(set) var shortfalls: [Shortfall] = []
-  /// Sorted by service. A changed secret may also interrupt the services of other stacks.
+  /// The downtimes, sorted by service. A changed secret may also interrupt the services of other stacks.
   public let downtimes: [Downtime]
   private let stack: String
   private var run: DryRun

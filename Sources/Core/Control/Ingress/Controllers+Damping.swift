@@ -11,7 +11,7 @@ extension Controllers {
   private static let damping = RetryPolicy(first: Duration.seconds(2), limit: Duration.seconds(30))
   /// Visitors get no answer at all meanwhile.
   private static let longestDampingWhileUnheld = Duration.seconds(6)
-  /// After a single failover that nothing has followed.
+  /// The time until an ingress counts as steady after a single failover that nothing has followed.
   private static let steadyAfter = Duration.seconds(10)
   private static let steadyAfterFlapping = Duration.seconds(120)
 

@@ -5,7 +5,8 @@ import Timing
 
 extension Controllers {
   private static let handoverWithin = Duration.seconds(30)
-  /// While a drained node's tasks still run: they close their connections without a failed request.
+  /// The limit of a handover while a drained node's tasks still run: they close their connections without a
+  /// failed request.
   private static let drainedHandoverWithin = Duration.seconds(300)
 
   /// The handover that begins with a move to `next`; nil if no visitor needs the former holder.

@@ -7,7 +7,7 @@ import Timing
 extension Controllers {
   /// Lets all nodes report on a new ingress, so that none takes an address that another machine uses.
   private static let firstHolderAfter = Duration.milliseconds(700)
-  /// Longer than a returning node needs to trust its state.
+  /// This limit is longer than a returning node needs to trust its state.
   private static let takenWithin = Duration.seconds(4)
 
   mutating func decideIngresses(_ input: ControllerInput, _ pass: inout ControllerPass) {
@@ -41,7 +41,7 @@ extension Controllers {
   private struct Candidate {
     let name: String
     let fitness: ServingFitness
-    /// Among equally fit nodes, the lowest wins.
+    /// Among equally fit nodes, the lowest rank wins.
     let rank: Int
   }
 
@@ -124,7 +124,7 @@ extension Controllers {
     let patience: Duration
     /// No node is known to have the addresses.
     var isUnheld = false
-    /// It has not had the time to take them.
+    /// Whether the holder has not had the time to take the addresses.
     var isTaking = false
 
     /// Visitors' packets still arrive at the holder.

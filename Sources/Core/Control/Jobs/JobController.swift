@@ -57,7 +57,7 @@ struct JobPlan {
   let input: ControllerInput
   let settings: ControlSettings
 
-  /// Unix seconds.
+  /// The current time, in Unix seconds.
   var now: Int64 { input.wallClockMilliseconds / 1_000 }
 
   func propose(_ change: JobChange, _ pass: inout ControllerPass) { pass.propose(.job(name, change)) }

@@ -23,7 +23,7 @@ extension JobPlan {
     let isRunning = tasks.contains { $0.phase == .running }
     let unstarted = (0..<run.replicas).map { $0 + 1 }.filter { slot in !tasks.contains { $0.slot == slot } }
     if later.contains(where: { !$0.tasks.isEmpty }), isRunning {
-      // Its node was lost when the later run started.
+      // The run's node was lost when the later run started.
       return replace(run, &pass)
     }
     let goesOn = !later.contains { $0.phase == .waiting || !$0.tasks.isEmpty }

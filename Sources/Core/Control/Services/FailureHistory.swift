@@ -3,7 +3,7 @@ import Timing
 
 /// The failures of one slot, as its restart policy counts them.
 struct FailureHistory {
-  /// See `DesiredTask.attempt`.
+  /// The task's attempt: see `DesiredTask.attempt`.
   let attempt: Int
   /// For how long this leader saw the task before it failed.
   let life: Duration
@@ -20,7 +20,8 @@ struct FailureHistory {
   /// The task outlived the policy's window, so its failure is the first of a new series.
   private var ranLongEnough: Bool { restart.window > .zero && life >= restart.window }
 
-  /// As in Swarm, the limit counts failures within the window. Failures this far apart never reach it.
+  /// Whether the failures are rare. As in Swarm, the limit counts failures within the window. Failures this
+  /// far apart never reach it.
   private var isRare: Bool {
     restart.window > .zero && life.nanoseconds >= restart.window.nanoseconds / Int64(max(1, limit))
   }

@@ -34,7 +34,7 @@ extension ServicePlan {
     {
       return
     }
-    // Only failures count while it waits for its group.
+    // Only failures count while the rollout waits for its group.
     guard !rollout.isFinished else {
       return replaceOutdated(among: present, updated: updated, &timers, &pass)
     }

@@ -194,7 +194,7 @@ struct Scheduler {
     if node.health == .lost || input.silence(of: node.name) >= settings.nodeLostAfter { return "is lost" }
     if node.availability == .drained, !returnNodes.contains(node.name) { return "is drained" }
     if input.reportsEngineFailure(node.name) { return "has no container engine that answers" }
-    // Not lost yet, but too quiet for a new task.
+    // The node is not lost yet, but too quiet for a new task.
     if input.silence(of: node.name) >= settings.nodeHeardWithin { return "does not answer" }
     let placement = service.specification.placement
     if let constraint = placement.constraints.first(where: { !node.satisfies([$0]) }) {

@@ -4,7 +4,7 @@ import Raft
 extension Controllers {
   /// Brings each service's tasks to their number, place, revision and health.
   mutating func decideServices(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    // Shared by all services, so that capacity is not reserved twice in one pass.
+    // The scheduler is shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     let searching = entriesAwaitingSearches(input, &pass)
     for (position, (name, service)) in input.state.services.enumerated() where !service.isJob {
@@ -49,14 +49,14 @@ struct ServicePlan: ~Copyable {
   let settings: ControlSettings
   var places: [Place]
   var scheduler: Scheduler
-  /// By `Place.Entry.position`; empty if all tasks serve.
+  /// The contributions, by `Place.Entry.position`; empty if all tasks serve.
   var contributions: [Contribution] = []
   /// The hung task that this pass may stop: see `chooseHungTask`.
   var hungTask: TaskID?
-  /// Invariant: existing tasks of this service.
+  /// Invariant: these are existing tasks of this service.
   var remove: [TaskID] = []
-  /// Invariant: each has a slot and a kept revision. Its node takes tasks, has the service's data if that is
-  /// pinned, and runs no other service with one of its host ports.
+  /// Invariant: each assignment has a slot and a kept revision. Its node takes tasks, has the service's data
+  /// if that is pinned, and runs no other service with one of its host ports.
   var add: [Assignment] = []
   private(set) var events: [RolloutEvent] = []
   /// Tasks of the new revision that failed in this pass.

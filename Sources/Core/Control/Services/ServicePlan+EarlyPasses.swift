@@ -2,9 +2,9 @@ import Cluster
 
 // MARK: Tasks that have passed only an early check
 
-/// Such a task serves, and an update goes on from it. But only the engine's own check proves a version, so the update neither
-/// stops the former version's last task nor completes before that. A task that becomes unhealthy instead does not count as
-/// busy, and fails the update at once.
+/// A task that has passed an early check serves, and an update goes on from it. But only the engine's own
+/// check proves a version, so the update neither stops the former version's last task nor completes before
+/// that. A task that becomes unhealthy instead does not count as busy, and fails the update at once.
 extension ServicePlan {
   /// Whether a task of the current revision has yet to pass the engine's own check.
   var awaitsOwnChecks: Bool {

@@ -32,7 +32,7 @@ extension ServicePlan {
     let unproven = place.tasks.filter { entry in
       // A task that may only be busy is replaced by the rules for such tasks.
       guard entry.task.revision != fallback, !entry.mayRecover else { return false }
-      // It moves a task that has served.
+      // The new task moves a task that has served.
       if entry.isStarting,
         place.tasks.contains(where: { $0.task.revision == entry.task.revision && $0.phase == .serving })
       {

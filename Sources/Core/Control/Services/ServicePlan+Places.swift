@@ -377,7 +377,7 @@ extension ServicePlan {
     return timers.hasHeld(.failed(task.id), for: delay, &pass)
   }
 
-  /// Counted when it is replaced, so that each failure counts once.
+  /// A task is counted when it is replaced, so that each failure counts once.
   private mutating func countFailure(of task: DesiredTask, _ message: FailureText) {
     guard task.revision == service.revision, let rollout = service.rollout, rollout.isMoving else { return }
     // A task from before the update says nothing about its rollback. One power cut would start and pause that.

@@ -57,7 +57,7 @@ extension ServicePlan {
     guard add.isEmpty else { return false }
     for place in places {
       guard let newest = place.tasks.last, newest.isStarting else { continue }
-      // It has started, and only the load balancer does not take it.
+      // The task has started, and only the load balancer does not take it.
       if newest.phase == .healthy, contribution(of: newest) == .nothing { continue }
       // A start that never ends must not keep hung tasks for ever.
       if timers.duration(of: .starting(newest.task.id)) < settings.progressWithin { return false }
@@ -69,12 +69,12 @@ extension ServicePlan {
 
   /// The state of the task that is to take a failed task's place.
   enum Successor {
-    /// It serves, or has served.
+    /// The successor serves, or has served.
     case works
-    /// It cannot start before the failed task has stopped.
+    /// The successor cannot start before the failed task has stopped.
     case waitsForIt
     case starts
-    /// It has failed without ever being healthy, perhaps for a lock that the failed task holds.
+    /// The successor has failed without ever being healthy, perhaps for a lock that the failed task holds.
     case hasFailed
   }
 
@@ -96,7 +96,8 @@ extension ServicePlan {
     return timers.hasHeld(.failed(entry.task.id), for: patience, &pass)
   }
 
-  /// As long again as the task's check can take to declare it unhealthy, and at least the tolerance.
+  /// The recovery time is as long again as the task's check can take to declare it unhealthy, and at least
+  /// the tolerance.
   private func recoveryTime(of task: DesiredTask) -> Duration {
     var patience = Self.longestPatience
     // Zero stands for the image's value, which the leader does not know.
@@ -189,7 +190,7 @@ extension ServicePlan {
 }
 
 extension Place.Entry {
-  /// Whether its node is ready, and reports a container that runs.
+  /// Whether the task's node is ready, and reports a container that runs.
   var isSeenRunning: Bool {
     switch phase {
     case .starting?, .healthy?, .serving?, .unhealthy?: standing != .lost
@@ -197,7 +198,7 @@ extension Place.Entry {
     }
   }
 
-  /// Whether it is on its way to serving.
+  /// Whether the task is on its way to serving.
   var isStarting: Bool {
     switch phase {
     case nil, .preparing?, .starting?, .healthy?: standing.holds

@@ -3,7 +3,7 @@ import Cluster
 /// The facts about one service and its tasks that do not depend on the time, so that passes can share them.
 final class ServiceSurvey: Sendable {
   let name: ServiceName
-  /// See `ServiceState.admitted`.
+  /// The service: see `ServiceState.admitted`.
   let service: ServiceState
   let pinnedNode: String?
   /// The policy by which tasks are replaced at present.
@@ -12,7 +12,7 @@ final class ServiceSurvey: Sendable {
   let places: [Place]
   let taskCount: Int
 
-  /// Nil if the service may have no task.
+  /// Returns nil if the service may have no task.
   init?(of name: ServiceName, in index: TaskIndex, pinnedTo pinnedNode: String?) {
     guard let service = index.layout.services[name]?.admitted else { return nil }
     let isGlobal = service.specification.mode == .global
@@ -47,16 +47,16 @@ struct Place {
   /// A class, so that the many loops over a service's tasks copy nothing.
   final class Entry: Sendable {
     let task: DesiredTask
-    /// Among the service's tasks.
+    /// The position among the service's tasks.
     let position: Int
     let phase: TaskReport.Phase?
     let standing: Standing
-    /// It has failed only its health check, which it passed before.
+    /// Whether the task has failed only its health check, which it passed before.
     let mayRecover: Bool
-    /// It may recover, but its node sees no progress.
+    /// Whether the task may recover, but its node sees no progress.
     let isHung: Bool
     let listensOnPort: Bool
-    /// See `TaskReport.awaitsOwnCheck`.
+    /// Whether the task awaits the engine's own check: see `TaskReport.awaitsOwnCheck`.
     let awaitsOwnCheck: Bool
 
     /// - Parameter isOnTrial: the service's rollout is unfinished, so an early pass does not show that a version works.
@@ -80,9 +80,9 @@ struct Place {
   var slot: Int
   /// A global service's place is a node.
   var node: String?
-  /// By age, the newest last; never empty.
+  /// The place's tasks, by age, the newest last; never empty.
   var tasks: [Entry]
 
-  /// Whether its task runs an older revision, and has no successor yet.
+  /// Whether the place's task runs an older revision, and has no successor yet.
   var isOutdated: Bool { tasks.count == 1 && tasks[0].standing == .outdated }
 }

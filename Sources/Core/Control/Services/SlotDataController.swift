@@ -9,7 +9,7 @@ extension Controllers {
   /// in a crash loop on another node, does not make the earlier data stale.
   func decideSlotData(_ input: ControllerInput, _ pass: inout ControllerPass) {
     guard input.state.featureLevel >= .keepsAnonymousVolumes else { return }
-    // By service; looked up only.
+    // The volumes, by service. The map is looked up only.
     var volumes: [ServiceName: [PlacedVolume]] = [:]
     for (node, report) in input.reports {
       for volume in report.anonymousVolumes where input.isCurrent(volume, on: node) {
@@ -31,7 +31,7 @@ extension Controllers {
 }
 
 extension ControllerInput {
-  /// Nil if the log says enough about a task that has its slot's data.
+  /// The change to record, or nil if the log says enough about a task that has its slot's data.
   ///
   /// - Parameter volumes: the current volumes of the task's service.
   fileprivate func slotDataChange(for task: DesiredTask, among volumes: [PlacedVolume]) -> Intent? {

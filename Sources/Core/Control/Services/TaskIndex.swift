@@ -18,7 +18,7 @@ final class TaskIndex: Sendable {
   let engineless: [String]
   /// The running containers without a task.
   let orphans: [(node: String, report: TaskReport)]
-  /// From each task's own node; by `TaskLayout.positions`.
+  /// The facts from each task's own node; by `TaskLayout.positions`.
   private let facts: [Facts?]
 
   /// - Parameter reported: the tasks of each node's last report.
@@ -50,10 +50,10 @@ final class TaskIndex: Sendable {
     self.init(TaskLayout(TaskLayout.Sources(of: state)), reported: SortedMap(), engineless: [])
   }
 
-  /// By slot, then identity.
+  /// The service's tasks, sorted by slot, then identity.
   func tasks(of service: ServiceName) -> [DesiredTask] { layout.tasksByService[service] ?? [] }
 
-  /// Nil if the task's node has not reported it.
+  /// The task's facts, or nil if the task's node has not reported it.
   func facts(of task: DesiredTask) -> Facts? { layout.positions[task.id].flatMap { facts[$0] } }
 
   /// A task's last reported phase; nil if its node has not reported it. A done task stays ended. The message

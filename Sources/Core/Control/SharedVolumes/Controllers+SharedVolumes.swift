@@ -7,7 +7,7 @@ extension Controllers {
   /// A new database or a new cluster network needs a few seconds, so only a longer wait is a problem.
   private static let fillPatience = Duration.seconds(60)
   private static let fillRetries = RetryPolicy<Duration>(first: .seconds(2), limit: .seconds(300))
-  /// Each of these attempts stops a site.
+  /// The retries of a fill whose every attempt stops a site.
   private static let stoppingFillRetries = RetryPolicy<Duration>(first: .seconds(60), limit: .seconds(3_600))
 
   /// Fills the shared volumes that lack their files, and ends the deletions that a primary has carried out.

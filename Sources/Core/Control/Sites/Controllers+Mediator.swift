@@ -17,7 +17,7 @@ extension Controllers {
     return nil
   }
 
-  /// See `ControllerInput.longDeaf`.
+  /// The value for `ControllerInput.longDeaf`.
   mutating func longDeafNodes(_ input: ControllerInput, _ pass: inout ControllerPass) -> [String] {
     input.reports.keys.filter {
       input.isDeaf($0) && timers.hasHeld(.deaf(node: $0), for: settings.databaseManagerGrace, &pass)

@@ -48,13 +48,14 @@ extension ControllerInput {
     return SiteChoice.all(between: first, and: second, self, settings)
   }
 
-  /// Nil without a confirmed cut.
+  /// The site's choice of a zone, or nil without a confirmed cut.
   func site(of stack: String) -> SiteChoice? {
     guard let cut, cut.isConfirmed else { return nil }
     return cut.sites.first { $0.stacks.contains(stack) }
   }
 
-  /// It takes the promotions of a cut for done, so that no ingress moves to a primary that is about to be replaced.
+  /// The judge takes the promotions of a cut for done, so that no ingress moves to a primary that is about to
+  /// be replaced.
   func servingJudge(_ settings: ControlSettings, ingress: String?) -> ServingJudge {
     let evidence = reports.filter { node, _ in hasHeard(node) }.map {
       ServingJudge.Evidence($1, silence: silence(of: $0))

@@ -8,12 +8,12 @@ struct ZoneProspect: Sendable {
   private(set) var lacks: [String] = []
   /// The secondaries that have to be promoted, by database.
   private(set) var promotions = SortedMap<String, String>()
-  /// No leader can tell it anything.
+  /// No leader can tell this zone anything.
   private let isUngoverned: Bool
   private var isClosedToVisitors = false
   private var serviceMoves = 0
   private var ingressMoves = 0
-  /// Those that wait for a provider or for the damping, and so take longer than a promotion.
+  /// The ingress moves that wait for a provider or for the damping, and so take longer than a promotion.
   private var slowIngressMoves = 0
 
   /// Both lists begin with the weightiest count.

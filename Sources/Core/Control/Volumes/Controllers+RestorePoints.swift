@@ -7,7 +7,7 @@ import Timing
 extension Controllers {
   /// A volume's backup waits this long for a primary, and for its restore point.
   private static let databaseAnswersWithin = Duration.seconds(90)
-  /// The same while its services are stopped.
+  /// A volume's backup waits this long for a primary and a restore point while its services are stopped.
   private static let lastPointWithin = Duration.seconds(15)
 
   /// Whether the point of the volume's newest backup is in a history that the database has left behind with its former

@@ -27,7 +27,7 @@ extension Controllers {
     timers.hasHeld(.volumeSearched(volume: volume), for: Self.searchPatience, &pass)
   }
 
-  /// By node and by ID. Looked up only, never iterated.
+  /// The reported steps, by node and by ID. The maps are looked up only, never iterated.
   private func reportedSteps(_ input: ControllerInput) -> [String: [String: VolumeStepReport]] {
     var steps: [String: [String: VolumeStepReport]] = [:]
     for node in input.state.nodes.keys {
@@ -37,7 +37,7 @@ extension Controllers {
     return steps
   }
 
-  /// Nil while the search goes on.
+  /// The search's result, or nil while the search goes on.
   private mutating func result(
     of search: VolumeSearch, steps: [String: [String: VolumeStepReport]], _ input: ControllerInput,
     _ pass: inout ControllerPass

@@ -24,7 +24,8 @@ package struct Reporting: Sendable {
     endedTasks[node] = ended.isEmpty ? nil : (now, ended)
   }
 
-  /// See `ControllerInput.endedSince`. A node that is back from such a silence counts only from its next report on.
+  /// The value for `ControllerInput.endedSince`. A node that is back from such a silence counts only from its
+  /// next report on.
   func endedSince(at now: Instant, silenceLimit limit: Duration) -> [String: [TaskID: Instant]] {
     endedTasks.compactMapValues { now - $0.reportedAt < limit ? $0.since : nil }
   }

@@ -10,7 +10,7 @@ extension Manager {
   private static let rosterInterval = Duration.seconds(1)
   /// Parts of a report go into the log, whose entries are limited too.
   private static let maximumReportBytes = 512 << 10
-  /// So that one worker cannot use up the capacity for readers. It asks again.
+  /// This limit keeps one worker from using up the capacity for readers. The worker asks again.
   private static let barriersPerWorker = 64
 
   // MARK: From workers

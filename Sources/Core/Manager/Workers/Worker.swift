@@ -284,7 +284,7 @@ public struct Worker: Sendable {
     for manager in managers where !isRemoved { effects.append(.send(to: manager.id, frame)) }
   }
 
-  /// Its state is its own part only, and its reports of other nodes hold only their tasks.
+  /// A worker's state is its own part only, and its reports of other nodes hold only their tasks.
   public func view(at now: Instant) -> ClusterView {
     let silence = silence(at: now)
     let hasLeader = confirmedAt != nil && !isRemoved && silence < configuration.control.nodeLostAfter

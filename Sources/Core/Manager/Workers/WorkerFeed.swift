@@ -82,9 +82,9 @@ struct WorkerFeed: Sendable {
 
 /// The data that all workers' feeds share, so that it is computed once for each change.
 struct WorkerSource: Sendable {
-  /// Rises with every entry that is not a purge.
+  /// The version rises with every entry that is not a purge.
   private(set) var version: UInt64 = 0
-  /// Of the nodes that were heard lately.
+  /// The reports of the nodes that were heard lately.
   private(set) var reports = SortedMap<String, Report>()
   private var cached: WorkerProjection?
   /// The process, sequence and version from which each summary was made.
@@ -158,7 +158,7 @@ extension Report {
 /// The leader's feeds and their schedule.
 struct WorkerFeeds: Sendable {
   var source = WorkerSource()
-  /// Looked up only, never iterated.
+  /// The map is looked up only, never iterated.
   var feeds: [NodeID: WorkerFeed] = [:]
   var sessions: UInt64 = 0
   private(set) var nextPass = Instant.origin

@@ -6,20 +6,20 @@ public import WireFormat
 /// intent other than a purge.
 public enum WorkerMessage: Hashable, Sendable {
   // MARK: From a worker
-  /// To every manager.
+  /// A worker's report, sent to every manager.
   case report(Report)
   /// To the leader: everything before this position has arrived.
   case received(FeedPosition)
   /// To the leader: this session is not the worker's, so a new one has to start.
   case unknownSession(UInt64)
-  /// With the stack whose purger got the purges; without one they are from the zone endpoint.
+  /// Purges, with the stack whose purger got the purges; without one they are from the zone endpoint.
   case purge(RequestID, [Purge], purger: String? = nil)
   case barrier(RequestID)
   // MARK: From the leader
   /// A part of an encoded `WorkerUpdate`, for one process of the worker.
   case chunk(FeedPosition, process: UInt64, term: Term, totalBytes: Int, bytes: [UInt8])
   case answer(RequestID, Outcome, appliedIndex: Index)
-  /// To a silent worker, whose configuration may name none of today's managers.
+  /// The managers, sent to a silent worker, whose configuration may name none of today's managers.
   case managers(ManagerRoster)
 }
 

@@ -31,10 +31,10 @@ struct BackupTurns: Sendable {
   }
 
   private let node: String
-  /// By token. A restarted manager has none, and its drivers begin every run again.
+  /// The turns, by token. A restarted manager has none, and its drivers begin every run again.
   private var turns = SortedMap<String, Turn>()
   private var waiting: [Run] = []
-  /// The run that they wait for.
+  /// The run that the `waiting` runs wait for.
   private var awaited = ""
 
   init(node: String) { self.node = node }
@@ -63,7 +63,7 @@ struct BackupTurns: Sendable {
     return waiting.map(\.run.token)
   }
 
-  /// Oldest first.
+  /// The runs, oldest first.
   private func runs(in state: State, _ facts: LocalFacts) -> [Run] {
     func takesTurns(_ run: BackupRun) -> Bool {
       // A volume's backup may be waiting for that of its database.

@@ -12,17 +12,17 @@ struct CacheMemory: Hashable, Sendable {
   var mustForget = false
   /// The last index that this process applied to it; 0 if none.
   var broughtThrough: Index = 0
-  /// As its driver said last.
+  /// The settled position, as the cache's driver last reported it.
   var settledThrough: Index?
   var batchingDelay = BatchingDelay()
   /// When it was last known to have applied all committed purges; nil if never.
   private(set) var wholeAt: Instant?
   private var goal: Goal?
-  /// It is driven through HTTP `PURGE` alone.
+  /// Whether the cache is driven through HTTP `PURGE` alone.
   var usesHTTP = false
-  /// The service whose task it is.
+  /// The service whose task the cache is.
   var service: ServiceName?
-  /// The leader replaces its task if it cannot be flushed.
+  /// Whether the leader replaces the cache's task if the cache cannot be flushed.
   var isReplaceable = false
   /// The last step's bans and keys may be another stack's: see `PurgerWork.Flush`.
   var isFlushOptional = false
@@ -289,7 +289,7 @@ package struct CacheReconciler: Sendable {
     }
   }
 
-  /// Returns whether anything changed.
+  /// Takes an observation, and returns whether anything changed.
   mutating func observe(_ seen: CacheObservation) -> Bool {
     var memory = cacheMemories[seen.cache] ?? CacheMemory()
     let before = memory.observation
@@ -316,7 +316,7 @@ package struct CacheReconciler: Sendable {
     return outages.sees("cache") || before != seen
   }
 
-  /// The driver cannot see them any more.
+  /// The driver cannot see the caches any more.
   mutating func loseCaches() {
     for name in cacheMemories.keys {
       cacheMemories.update(name) { $0.observation = CacheObservation(cache: name, isReachable: false) }
@@ -372,7 +372,8 @@ extension Purge {
 }
 
 extension [Purge] {
-  /// Without duplicates, in order of first occurrence. Within one action the order does not matter.
+  /// The purges without duplicates, in order of first occurrence. Within one action the order does not
+  /// matter.
   fileprivate var folded: [Purge] {
     guard count > 1 else { return self }
     var known = Set<Purge>(minimumCapacity: count)

@@ -5,11 +5,11 @@ struct DatabaseAssignment: Hashable, Sendable {
   let duty: Database.Duty
   /// The name under which this node's server connects as a standby.
   let standbyName: String
-  /// `Database.effectiveSpecification`.
+  /// The value of `Database.effectiveSpecification`.
   @Indirect var specification: DatabaseSpecification
-  /// `State.ownNetworks`.
+  /// The value of `State.ownNetworks`.
   let ownNetworks: [IPPrefix]
-  /// `State.restoresOpenSegments`.
+  /// The value of `State.restoresOpenSegments`.
   let reliesOnOpenSegment: Bool
 
   init(of database: Database, on node: String, ownNetworks: [IPPrefix], reliesOnOpenSegment: Bool) {

@@ -6,7 +6,7 @@ struct DatabaseMemory: Hashable, Sendable {
   /// The epoch that `admitted` and `joining` belong to.
   var epoch: UInt64 = 0
   var proof = Proof.missing(target: nil)
-  /// Nil once the proof is given.
+  /// Since when the proof is missing; nil once the proof is given.
   var unprovenSince: Instant?
   /// The next step depends on another node's report.
   var awaitsReport = false
@@ -20,7 +20,7 @@ struct DatabaseMemory: Hashable, Sendable {
   var verdict: ParameterVerdict?
   var maintenance = MaintenanceMemory()
 
-  /// See `DatabaseObservation.isUnproven`.
+  /// The state of the proof: see `DatabaseObservation.isUnproven`.
   enum Proof: Hashable, Sendable {
     /// `target`: the primary's position when this process first heard of it, which a standby has to receive.
     case missing(target: LSN?)

@@ -8,7 +8,8 @@ import Timing
 /// failure of the primary does not end the wait: the leader then abandons the switchover.
 struct ReplayWait: Hashable, Sendable {
   var epoch: UInt64
-  /// Nil until one of the two servers has shown how much WAL the secondary has.
+  /// The WAL position to replay, or nil until one of the two servers has shown how much WAL the secondary
+  /// has.
   var target: LSN?
   var isOver = false
 }

@@ -13,9 +13,9 @@ struct DatabaseReconciler: Sendable {
   var backupPlan = BackupPlan()
   var plannedStops = SortedMap<String, StopProgress>()
   var replayWaits = SortedMap<String, ReplayWait>()
-  /// About the last stop that did not wait for all requests.
+  /// The warnings about the last stop that did not wait for all requests.
   var stopWarnings = SortedMap<String, StopWarning>()
-  /// Not yet passed on to the manager.
+  /// The events that are not yet passed on to the manager.
   var events: [ClusterEvent] = []
   var fenceEvents: [ClusterEvent] = []
   /// The last `DatabaseObservation.fenceCount` of each database.
@@ -246,7 +246,7 @@ struct DatabaseReconciler: Sendable {
     }
   }
 
-  /// Returns whether anything changed.
+  /// Takes an observation, and returns whether anything changed.
   mutating func observe(_ observed: DatabaseObservation) -> Bool {
     var seen = observed
     let known = databases[observed.database]

@@ -8,7 +8,7 @@ struct DatabaseTurn {
   private static let restartHungAfter = Duration.seconds(5)
   /// The least time between two corrections of a server's settings.
   private static let reconfigureAfter = Duration.seconds(1)
-  /// As long as the leader waits before it chooses an unproven secondary.
+  /// This limit is as long as the leader waits before it chooses an unproven secondary.
   private static let oldPrimaryWithin = Duration.seconds(5)
 
   let node: String
@@ -35,7 +35,7 @@ struct DatabaseTurn {
   enum Stop {
     /// Another node is the primary, or the data lacks commits or was given up. Nothing delays this.
     case unentitled
-    /// Its promotion is being abandoned, and it has not stopped under that epoch yet.
+    /// The server's promotion is being abandoned, and it has not stopped under that epoch yet.
     case withdrawn
     case hung
     case restart
@@ -93,7 +93,7 @@ struct DatabaseTurn {
     copies.verdict(on: node, as: .secondary(needsCopy: memory.joining.needsCopy || request?.kind == .reinit))
   }
 
-  /// See `Joining.unheardSource`.
+  /// The unheard source: see `Joining.unheardSource`.
   var unheardSource: String? {
     guard case .follow(let primary, mayCopy: true) = duty, memory.joining.isLongApart(at: now),
       nodes[primary]?.health == .ready, verdictAsSecondary == .wait(.sourceUnproven)

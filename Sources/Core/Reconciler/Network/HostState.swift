@@ -28,15 +28,15 @@ struct HostState: Sendable {
 
   /// The faults of the last inspection.
   private var faults: [Sighting] = []
-  /// Those that no repair has followed yet.
+  /// The faults that no repair has followed yet.
   private var unrepaired: [HostFault] = []
-  /// By message.
+  /// The repairs, by message.
   private var repairs = SortedMap<String, Repairs>()
   private(set) var problems: [Problem] = []
-  /// For the log; the reconciler takes them.
+  /// The events for the log; the reconciler takes them.
   var events: [ClusterEvent] = []
 
-  /// Returns whether a pass is due.
+  /// Takes an observation, and returns whether a pass is due.
   mutating func observe(_ seen: [HostFault], at now: Instant) -> Bool {
     defer {
       faults = seen.map { fault in

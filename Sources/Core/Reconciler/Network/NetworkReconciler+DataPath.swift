@@ -28,7 +28,7 @@ extension NetworkReconciler {
       subnet: plan.topology.local.subnet, mtu: plan.topology.settings.mtu, addresses: addresses)
   }
 
-  /// Nil unless the node's HAProxy leads to a primary that takes connections.
+  /// The database's address, or nil unless the node's HAProxy leads to a primary that takes connections.
   private func address(ofDatabase name: String, _ state: State, others: [Report], _ facts: LocalFacts)
     -> IPAddress?
   {
@@ -43,7 +43,7 @@ extension NetworkReconciler {
     return servers.contains { $0.database == name && $0.acceptsClients } ? address : nil
   }
 
-  /// Nil for a peer that runs no probe, and so may drop ours.
+  /// The peer's subnet, or nil for a peer that runs no probe, and so may drop ours.
   private func probedSubnet(
     of peer: String, _ theirs: NetworkReport?, _ plan: NetworkPlan, _ state: State
   ) -> IPPrefix? {
@@ -56,7 +56,7 @@ extension NetworkReconciler {
     return host.subnet
   }
 
-  /// Of the first three tasks that serve.
+  /// The addresses of the first three tasks that serve.
   private static func someAddresses(of tasks: [TaskReport], _ state: State) -> [IPAddress] {
     guard let attachments = state.network?.attachments else { return [] }
     var addresses: [IPAddress] = []
@@ -68,12 +68,12 @@ extension NetworkReconciler {
 }
 
 extension Database {
-  /// The name of its service address; nil if it has none.
+  /// The name of the database's service address; nil if it has none.
   var serviceName: ServiceName? { specification.service.map { ServiceName(stack: stack, service: $0.name) } }
 }
 
 extension DataPathReport {
-  /// Without the results of steps that are no longer probed.
+  /// The report without the results of steps that are no longer probed.
   func limited(to targets: DataPathTargets?) -> DataPathReport? {
     targets.map { targets in
       DataPathReport(

@@ -40,7 +40,7 @@ struct NetworkMemory: Sendable {
 
   mutating func didDrift() { needsRepair = applied != nil || needsRepair }
 
-  /// Returns whether anything changed.
+  /// Takes an observation, and returns whether anything changed.
   mutating func observe(_ observation: NetworkObservation, at now: Instant) -> Bool {
     switch observation {
     case .host(let faults):

@@ -3,7 +3,7 @@ import Cluster
 // MARK: Service addresses
 
 extension BalancingPlanner {
-  /// Nil until the network is active: its range may overlap the host's.
+  /// The routing, or nil until the network is active: its range may overlap the host's.
   var routing: ServiceRouting? {
     guard let network = state.network, network.isActive, let subnet = network.nodes[node]?.subnet else {
       return nil

@@ -54,7 +54,8 @@ struct BalancingPlanner: Equatable, Sendable {
     }
   }
 
-  /// Such a port is HTTP. If that had to be detected, a slow visitor's `PURGE` would pass as plain TCP.
+  /// A port that takes purges is HTTP. If that had to be detected, a slow visitor's `PURGE` would pass as
+  /// plain TCP.
   private func takesPurges(_ name: ServiceName, at port: Port) -> Bool {
     guard let purger = state.purgers[name.stack] else { return false }
     return purger.cache == name.service && purger.port == port.target
@@ -81,7 +82,7 @@ struct BalancingPlanner: Equatable, Sendable {
     }
   }
 
-  /// Nil unless the container is a retained orphan of the service.
+  /// The orphan, or nil unless the container is a retained orphan of the service.
   func orphan(_ container: ContainerObservation, of name: ServiceName) -> RetainedOrphan? {
     orphans.first { $0.container.task == container.task && $0.container.identity.service == name }
   }

@@ -7,19 +7,19 @@ extension ContainerObservation {
       || hasPassedEarly && earlyCheck == .passed
   }
 
-  /// Whether it fails a check that it has passed before. It is then either busy or hung.
+  /// Whether the container fails a check that it has passed before. It is then either busy or hung.
   var mayRecover: Bool {
     condition == .running && health == .unhealthy && wasHealthy || hasFailedAfterEarlyPass
   }
 
-  /// It has had traffic since its early pass, so a spike may be the cause.
+  /// The container has had traffic since its early pass, so a spike may be the cause.
   var hasFailedAfterEarlyPass: Bool {
     if hasPassedEarly { return earlyCheck != .passed }
     return condition == .running && health == .unhealthy && earlyCheck == .passed
   }
 
-  /// Whether it has also shown no progress for as long as its check takes to fail. A container whose progress the driver
-  /// cannot see counts as busy.
+  /// Whether the container has also shown no progress for as long as its check takes to fail. A container
+  /// whose progress the driver cannot see counts as busy.
   var isHung: Bool {
     guard mayRecover, let stall else { return false }
     return checkTime > .zero && stall >= checkTime

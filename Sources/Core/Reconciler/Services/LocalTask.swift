@@ -3,12 +3,12 @@ import Timing
 
 /// Everything that this process remembers about one task of its node, from the launch until the container is removed.
 struct LocalTask: Hashable, Sendable {
-  /// Only `Stage.next(after:)` changes it.
+  /// Only `Stage.next(after:)` changes the stage.
   var stage = Stage.launching(imageFailure: nil)
   /// How long the container may take to stop. It is Docker's default for a task that this process never saw in the log.
   var gracePeriod = Duration.seconds(10)
   var ports = PortWatch()
-  /// Nil until its first early check.
+  /// The early checks, or nil until the task's first early check.
   var earlyChecks: EarlyCheckSeries?
   /// For a task that starts once: the last observation of its container after that start.
   var job: StartedJob?
@@ -22,18 +22,18 @@ extension LocalTask {
   enum Stage: Hashable, Sendable {
     // The log has the task.
 
-    /// It has no container that has started. See `TaskLaunch.imageFailure`.
+    /// The task has no container that has started. See `TaskLaunch.imageFailure`.
     case launching(imageFailure: FailureText?)
-    /// Its launch found no image, and the node searches for one.
+    /// The task's launch found no image, and the node searches for one.
     case awaitingImage(key: String)
-    /// Its container could not be made. The leader replaces the task.
+    /// The task's container could not be made. The leader replaces the task.
     case launchFailed(FailureText)
-    /// Its container runs or has exited. It gets traffic while it is healthy.
+    /// The task's container runs or has exited. It gets traffic while it is healthy.
     case started
-    /// It was healthy and fails its check, but keeps its traffic: a slow answer is better than none. `relievedSince` is
-    /// when a task on another node began to serve in its place.
+    /// The task was healthy and fails its check, but keeps its traffic: a slow answer is better than none.
+    /// `relievedSince` is when a task on another node began to serve in its place.
     case lastResort(relievedSince: Instant?)
-    /// It was healthy and fails its check, and gets no new traffic.
+    /// The task was healthy and fails its check, and gets no new traffic.
     case avoided
 
     // The log has removed the task, so its container is an orphan. It never returns to an earlier one of these stages.
@@ -43,9 +43,10 @@ extension LocalTask {
     case retained(since: Instant)
     /// The load balancer has to leave it out. `since` is nil until the node has asked for that.
     case leaving(since: Instant?)
-    /// Its running requests are waited for.
+    /// The task's running requests are waited for.
     case draining(since: Instant)
-    /// It is signalled, killed after its grace period, and removed. `hasFailed` if an attempt at that has.
+    /// The container is signalled, killed after its grace period, and removed. `hasFailed` if an attempt at
+    /// that has.
     case stopping(hasFailed: Bool)
   }
 
@@ -74,7 +75,7 @@ extension LocalTask {
     // A pass finds a container without a task.
 
     case taskRemoved(whileAway: Bool, at: Instant)
-    /// Enough other tasks serve, or it does not serve itself.
+    /// Enough other tasks serve, or this task does not serve.
     case notNeeded
     /// The load balancer may still send requests to it.
     case stillListed(at: Instant)
@@ -99,7 +100,7 @@ extension LocalTask.Stage {
     }
   }
 
-  /// Whether it gets no traffic while its container fails the health check.
+  /// Whether the task gets no traffic while its container fails the health check.
   var isAvoided: Bool { self == .avoided || isOrphan }
 
   var awaitedImage: String? { if case .awaitingImage(let key) = self { key } else { nil } }

@@ -8,12 +8,12 @@ final class OwnTask: Equatable, Sendable {
   let task: DesiredTask
   private let service: ServiceState?
   let containerName: String
-  /// Nil if its revision is unknown.
+  /// The image's key, or nil if the task's revision is unknown.
   let imageKey: String?
   let stopGracePeriod: Duration?
-  /// Its servers behind the published ports and the routes; nil if its service is unknown.
+  /// The task's servers behind the published ports and the routes; nil if its service is unknown.
   let publishedServers: [TaskServer]?
-  /// It runs to completion, and is not done yet.
+  /// Whether the task runs to completion, and is not done yet.
   let startsOnce: Bool
 
   var id: TaskID { task.id }
@@ -38,7 +38,7 @@ final class OwnTask: Equatable, Sendable {
     let services: SortedMap<ServiceName, ServiceState>
     let tasks: SortedMap<TaskID, DesiredTask>
 
-    /// By identity.
+    /// The node's tasks, sorted by identity.
     ///
     /// - Parameter known: only saves work.
     func ownTasks(reusing known: [OwnTask]) -> [OwnTask] {

@@ -13,9 +13,9 @@ struct PortSurvey: Equatable, Sendable {
     let task: TaskID
     let node: String
     let revision: UInt64
-    /// Nil if it listens on ports whose numbers are unknown.
+    /// The task's ports, or nil if the task listens on ports whose numbers are unknown.
     let ports: [Int]?
-    /// Nil for a task of this node.
+    /// The task's report, or nil for a task of this node.
     let report: TaskReport?
 
     var listensNowhere: Bool { ports == [] }
@@ -23,11 +23,11 @@ struct PortSurvey: Equatable, Sendable {
 
   /// A port on which some tasks of a service listen, and others do not.
   struct Split: Hashable, Sendable {
-    /// May be `ServiceRouting.PartialPort.others`.
+    /// The port, which may be `ServiceRouting.PartialPort.others`.
     let port: Int
-    /// This node's tasks that do not listen on it.
+    /// This node's tasks that do not listen on the port.
     let closedTasks: [TaskID]
-    /// The other nodes with tasks, none of which listens on it.
+    /// The other nodes with tasks, none of which listens on the port.
     let closedPeers: [String]
   }
 

@@ -28,23 +28,26 @@ struct InternalPorts: Sendable {
 /// The ports that a new task has yet to open.
 private struct PortShortfall {
   var numbered: Set<Int> = []
-  /// It lacks a port whose number is unknown, or differs from task to task.
+  /// Whether the task lacks a port whose number is unknown, or differs from task to task.
   var lacksUnnumbered = false
 
   var isEmpty: Bool { numbered.isEmpty && !lacksUnnumbered }
 }
 
 extension ServiceReconciler {
-  /// For a task that passes its health check and has opened a port, and for the first reports of the other nodes.
+  /// The wait for a task that passes its health check and has opened a port, and for the first reports of the
+  /// other nodes.
   private static let shortWait = Duration.seconds(10)
-  /// For a task that has opened other ports.
+  /// The wait for a task that has opened other ports.
   private static let usualWait = Duration.seconds(60)
-  /// For a task that listens nowhere: it is a slow starter, or its version has no server.
+  /// The wait for a task that listens nowhere: it is a slow starter, or its version has no server.
   private static let startWait = Duration.seconds(120)
-  /// For a port that the stack file still declares. It ends before an update fails for lack of progress.
+  /// The wait for a port that the stack file still declares. It ends before an update fails for lack of
+  /// progress.
   private static let declaredWait = Duration.seconds(300)
 
-  /// Call it before the network's and the services' plans, which must both follow a new container in the same pass.
+  /// Call this before the network's and the services' plans, which must both follow a new container in the
+  /// same pass.
   mutating func surveyPorts(_ pass: inout Pass, _ state: State) {
     let known = containers ?? lastContainers ?? []
     if !hasSeenContainers {
@@ -139,7 +142,7 @@ extension ServiceReconciler {
     let revision = container.identity.revision
     let open = container.listeningPorts
     var shortfall = PortShortfall()
-    // It has more ports than are compared.
+    // The container has more ports than are compared.
     if container.listensOnPort, open.isEmpty { return shortfall }
     let same = others.filter { $0.revision == revision }
     let examples = (same.isEmpty ? others : same).filter { !$0.listensNowhere }

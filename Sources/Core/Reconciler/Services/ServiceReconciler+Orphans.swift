@@ -6,7 +6,7 @@ import Timing
 /// A container without a task that must keep serving.
 struct RetainedOrphan: Equatable, Sendable {
   let container: ContainerObservation
-  /// Its servers in the load balancer. A server that was left out is not added again.
+  /// The orphan's servers in the load balancer. A server that was left out is not added again.
   let servers: [TaskServer]
 }
 

@@ -9,7 +9,7 @@ import Timing
 /// working tasks by ones that are still starting, but not forever for a port that the service does not use.
 struct PortWatch: Hashable, Sendable {
   fileprivate struct Closure: Hashable, Sendable {
-    /// Nil if the port was closed before this process started.
+    /// The time of the closure, or nil if the port was closed before this process started.
     var since: Instant?
     /// The port kept the healthy task from serving while its revision was the current one. A later deploy does not change that.
     var isDisqualifying = false
@@ -30,7 +30,7 @@ struct PortWatch: Hashable, Sendable {
   fileprivate var strays: StrayListeners?
   /// The sockets of an update's new task that has opened its internal ports only on an address such as 127.0.0.1.
   fileprivate(set) var unreachable: [String] = []
-  /// See `TaskReport.listensElsewhere`.
+  /// Whether the task listens elsewhere: see `TaskReport.listensElsewhere`.
   fileprivate(set) var listensElsewhere = false
   /// The published ports that have been closed for longer than a start usually takes.
   fileprivate(set) var overdue: [Int] = []
@@ -43,16 +43,18 @@ struct PortWatch: Hashable, Sendable {
 struct ReplacedPorts: Hashable, Sendable {
   /// The published ports at which they served.
   fileprivate var served: [Int]
-  /// See `TaskReport.sidePorts`.
+  /// The side ports: see `TaskReport.sidePorts`.
   fileprivate var side: [Int]
 }
 
 extension ServiceReconciler {
   private static let portPatience = Duration.seconds(10)
-  /// For a task without any open port, a port that the previous revision serves, and a program that listens elsewhere.
+  /// The patience for a task without any open port, a port that the previous revision serves, and a program
+  /// that listens elsewhere.
   private static let longPortPatience = Duration.seconds(60)
-  /// For a program that passes its health check, and has opened the right port on the wrong address. Without a check it
-  /// may still be starting: the entrypoints of some databases first run a server on 127.0.0.1.
+  /// The patience for a program that passes its health check, and has opened the right port on the wrong
+  /// address. Without a check it may still be starting: the entrypoints of some databases first run a server
+  /// on 127.0.0.1.
   private static let wrongAddressPatience = Duration.seconds(10)
   /// Linux gives these to programs that ask for any port, as JMX and Erlang do while they start.
   static let ephemeralPorts = 32_768...60_999
@@ -164,7 +166,7 @@ extension ServiceReconciler {
     let passesCheck: Bool
     let hasStrays: Bool
     let isUpdate: Bool
-    /// See `ReplacedPorts.served`; nil if this process has seen no predecessor.
+    /// The served ports: see `ReplacedPorts.served`; nil if this process has seen no predecessor.
     let served: [Int]?
   }
 

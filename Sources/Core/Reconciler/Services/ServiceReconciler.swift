@@ -17,16 +17,16 @@ struct ServiceReconciler: Sendable {
   // MARK: Memory of this process
   /// The last observation before the engine became unreachable.
   var lastContainers: [ContainerObservation]?
-  /// One for each task of the node, and for each container without a task.
+  /// One record for each task of the node, and for each container without a task.
   var records = SortedMap<TaskID, LocalTask>()
   var hasSeenContainers = false
   var hasSeenBalancer = false
-  /// For each unfinished rollout.
+  /// The replaced ports for each unfinished rollout.
   var replacedPorts = SortedMap<ServiceName, ReplacedPorts>()
   var internalPorts = InternalPorts()
-  /// By the image's key.
+  /// The images, by key.
   var images = SortedMap<String, TrackedImage>()
-  /// By the image's key.
+  /// The faults, by the image's key.
   var faults = SortedMap<String, NodeFault>()
   /// The last configuration that the load balancer accepted.
   var balancing: Balancing?
@@ -53,7 +53,7 @@ struct ServiceReconciler: Sendable {
 
   func isUnavailable(_ service: String) -> Bool { outages.reasons.has(service) }
 
-  /// By identity. A report may precede the first pass on its state.
+  /// The node's tasks, sorted by identity. A report may precede the first pass on its state.
   mutating func ownTasks(_ state: State) -> [OwnTask] {
     let source = OwnTask.Source(node: node, services: state.services, tasks: state.tasks)
     return ownTaskLists.stableValue(for: source) { [known = ownTaskLists.last] in

@@ -11,10 +11,10 @@ struct TaskReporter: Equatable, Sendable {
   let attached: [TaskID]
   /// The load balancer's servers that are up; nil while it cannot be seen.
   let serving: [TaskServer]?
-  /// See `InternalPorts.awaited`.
+  /// The awaited ports, by task: see `InternalPorts.awaited`.
   let awaitedPorts: SortedMap<TaskID, [Int]>
 
-  /// By task.
+  /// The reports, sorted by task.
   var reports: [TaskReport] {
     tasks.map { own in
       // A report may precede the first pass on its state.

@@ -27,9 +27,9 @@ struct MountReconciler: ResourceReconciler {
 
   let node: String
   var attempts = Attempts()
-  /// Nil until the driver has looked.
+  /// The node's mounts, or nil until the driver has looked.
   private var mounts: [MountObservation]?
-  /// By the volume's source, like the two maps below.
+  /// The failures. The key is the volume's source, as in the two maps below.
   private var failures = SortedMap<String, Failure>()
   private var unusedSince = SortedMap<String, Instant>()
   private var waitingSince = SortedMap<String, Instant>()

@@ -73,7 +73,7 @@ struct VolumeReconciler: ResourceReconciler {
   var problems: [Problem] { mismatches + failuresToSetAside }
 
   private var mismatches: [Problem] {
-    // Looked up only, never iterated.
+    // The set is looked up only, never iterated.
     let watched = Set(applied?.watched ?? [])
     return sightings.compactMap { sighting in
       guard case .mismatch(let reason) = sighting.proof.verdict(on: sighting.mark),

@@ -3,11 +3,12 @@ public import Timing
 
 /// A database under `x-databases` in a stack file.
 public struct DatabaseSpecification: Hashable, Codable, Sendable {
-  /// Unique in the cluster, over all stacks.
+  /// The name is unique in the cluster, over all stacks.
   public var name: String
   /// The zones that hold a copy, the preferred primary first: one or two.
   public var zones: [String]
-  /// The port of its server on each node: 1 to 65535. In a stack file, 0 leaves the choice to the cluster.
+  /// The port of the database's server on each node: 1 to 65535. In a stack file, 0 leaves the choice to the
+  /// cluster.
   public var port: Int
   /// The role that owns the database; made at the start.
   public var owner: String
@@ -15,7 +16,7 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var password: String
   /// The full name of the secret that the password comes from.
   public var passwordSecret: String?
-  /// postgresql.conf, sorted by name.
+  /// The settings in postgresql.conf, sorted by name.
   public var parameters: [Setting]
   /// Networks in CIDR form whose clients may connect with a password.
   public var clientNetworks: [String]
@@ -27,18 +28,19 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var vacuumSchedule: Schedule?
   /// The name by which services reach its primary; nil if it has none.
   public var service: ProvidedService?
-  /// Nil if Tercet makes no backups of it.
+  /// The backup settings, or nil if Tercet makes no backups of the database.
   public var backup: BackupSettings?
-  /// Sorted by name; nil if there are none. Likewise `roles`.
+  /// The extensions, sorted by name; nil if there are none. The same holds for `roles`.
   public var extensions: [DatabaseExtension]?
   public var roles: [DatabaseRole]?
   /// A `DatabaseLocale`; nil for `C.UTF-8`.
   public var locale: String?
-  /// Nil if every container of the cluster may connect.
+  /// The scope of the database's clients, or nil if every container of the cluster may connect.
   public var clientScope: ClientScope?
   /// The `scopeNetworks` that a restored copy has from its source; nil if there are none. JSON lacks them.
   public var inheritedNetworks: [String]?
-  /// Those of its shared volumes; nil if there are none. The state derives them, so JSON lacks them.
+  /// The file stores of the database's shared volumes; nil if there are none. The state derives them, so JSON
+  /// lacks them.
   public var fileStores: [FileStore]?
 
   private enum CodingKeys: String, CodingKey {
@@ -50,7 +52,7 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
 extension DatabaseSpecification {
   public static let standardPort = 5432
 
-  /// Whether it has keys that the superuser carries out inside the server.
+  /// Whether the specification has keys that the superuser carries out inside the server.
   public var hasSetup: Bool { extensions != nil || roles != nil || locale != nil || fileStores != nil }
 
   public init(

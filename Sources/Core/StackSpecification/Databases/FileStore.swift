@@ -12,9 +12,9 @@ public struct FileStore: Hashable, Sendable {
   /// The only role that may connect. It changes whenever the data may have gone back in time, which locks out the mounts
   /// that hold IDs and cached blocks of the former data.
   public var login: String
-  /// Empty if no mount may log in.
+  /// The store's password, empty if no mount may log in.
   public var password: String
-  /// An operator has asked for its deletion. No other store is ever dropped from a live server.
+  /// An operator has asked for the store's deletion. No other store is ever dropped from a live server.
   public var isDeleted: Bool
 
   public init(name: String, login: String, password: String, isDeleted: Bool = false) {

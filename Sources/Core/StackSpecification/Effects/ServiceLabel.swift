@@ -37,7 +37,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
   case uptimeTimeout = "tercet.uptime.*.timeout"
   case uptimeURL = "tercet.uptime.*.url"
 
-  /// Those of `RouteOptions`.
+  /// The labels of `RouteOptions`.
   package static let routeOptions: [Self] = [
     .routeAllow, .routeCanonical, .routeCompress, .routePassword, .routeUnavailablePage,
   ]
@@ -60,7 +60,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
       return service.routes.isEmpty ? .unknownLabel(label) : nil
     // `Policy` knows it from its feature level on, and checks the stack that loses a host.
     case .routeFrom: return .unknownLabel(label)
-    // `Policy` knows them from their feature levels on.
+    // `Policy` knows these labels from their feature levels on.
     case .allowPurge, .disposableVolumes, .flushAfterUpdate, .uptimeRoutes: return .unknownLabel(label)
     // `Policy` knows them from their feature level on, and checks the `ProtectionChange`.
     case .routeAllow, .routeCanonical, .routeCompress, .routePassword, .routeUnavailablePage:

@@ -36,7 +36,7 @@ extension Stack {
 extension Service {
   fileprivate var routeSecretEffects: [StackEffect] { routeSecrets.map { .usesSecret($0) } }
 
-  /// Excludes the effects of its template, and its hosts.
+  /// The service's effects, without those of its template and its hosts.
   package var effects: [StackEffect] {
     // An update command reaches what the template does.
     _ =
@@ -86,7 +86,8 @@ extension TaskTemplate {
 }
 
 extension Mount {
-  /// Whether it names a driver or its options. The local driver's options can bind any path of the host.
+  /// Whether the mount names a driver or its options. The local driver's options can bind any path of the
+  /// host.
   package var configuresDriver: Bool {
     guard case .volume(let driverOptions) = kind else { return false }
     return !driverOptions.isEmpty || options?.driver != nil
@@ -129,7 +130,7 @@ extension DatabaseSpecification {
 }
 
 extension VolumeSpecification {
-  /// Call it with the values of the secrets filled in.
+  /// Call this with the values of the secrets filled in.
   package var effects: [StackEffect] {
     _ = VolumeSpecification.init(name:source:backup:procedure:awaitsRestore:)
     _ = BackupProcedure.init(profile:service:before:after:check:stops:timeLimit:excludedJobs:database:)

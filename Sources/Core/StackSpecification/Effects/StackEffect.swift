@@ -20,9 +20,10 @@ package enum StackEffect: Hashable, Sendable {
   case parameters(database: String, [Setting])
   /// The superuser runs an extension's script and makes the roles, which have their passwords here.
   case databaseSetup(database: String, [DatabaseExtension], [DatabaseRole])
-  /// With the values that come from secrets. A backup writes to a path of the host, or to any server.
+  /// A database's backup settings, with the values that come from secrets. A backup writes to a path of the
+  /// host, or to any server.
   case backup(database: String, BackupSettings?)
-  /// Likewise. It also reads the volume, whichever stack's that is.
+  /// A volume's backup settings, as in `backup`. The backup also reads the volume, whichever stack's that is.
   case volumeBackup(VolumeSpecification)
   /// The health of the service's tasks decides whether load balancers use their zone.
   case cache(service: String, port: String)
@@ -32,8 +33,8 @@ package enum StackEffect: Hashable, Sendable {
   case writesSwarmAPI
   /// A node takes these addresses on its own network.
   case ingress(Ingress)
-  /// With the versions of its secrets. Every node vouches for its domains, whichever stack serves them, and a manager
-  /// connects to the servers that it names.
+  /// A certificate, with the versions of its secrets. Every node vouches for its domains, whichever stack
+  /// serves them, and a manager connects to the servers that it names.
   case certificate(CertificateSpecification, versions: [String?])
   /// The stack gets the visitors of a host, which no other stack can then have.
   case route(host: String, RouteTLS)
@@ -49,7 +50,8 @@ package enum StackEffect: Hashable, Sendable {
 package struct VolumeName: Hashable, Sendable, CustomStringConvertible {
   /// The whole name, or the beginning that the names of all tasks share.
   package let prefix: String
-  /// Empty unless the name differs by task or node. Then: the text as written, and one task's name.
+  /// The pattern, which is empty unless the name differs by task or node. Then it has the text as written,
+  /// and one task's name.
   private let pattern: [String]
 
   package init(_ name: String) {

@@ -6,9 +6,9 @@ public struct Ingress: Hashable, Codable, Sendable {
   public static let maximumAddresses = 16
   public static let longestPropagationDelay = Duration.seconds(3_600)
 
-  /// As `IPPrefix` writes them. Empty if only a job follows the holder.
+  /// The addresses, as `IPPrefix` writes them. Empty if only a job follows the holder.
   public var addresses: [String]
-  /// Nil for the interface through which each node reaches the address's network.
+  /// The interface, or nil for the interface through which each node reaches the address's network.
   public var interface: String?
   /// For how long visitors may still reach a former holder after the move's jobs have succeeded; nil for the default.
   public var propagationDelay: Duration?

@@ -35,20 +35,20 @@ public struct Job: Hashable, Codable, Sendable {
     self.startDeadline = startDeadline
   }
 
-  /// Whether it is too late to start a run for a due time. Both are Unix seconds.
+  /// Whether it is too late to start a run for a due time. Both times are Unix seconds.
   public func isPastDeadline(due: Int64, at now: Int64) -> Bool {
     now - due > startDeadline.nanoseconds / 1_000_000_000
   }
 }
 
 extension Service {
-  /// Whether it is a one-off job that its dependents wait for. Without replicas it never runs.
+  /// Whether the service is a one-off job that its dependents wait for. Without replicas it never runs.
   public var isAwaitedJob: Bool {
     guard let job, job.runsOnDeploy, mode != .replicated(0) else { return false }
     return job.isAwaited ?? false
   }
 
-  /// The services that one depends on, directly or through others.
+  /// The services that a service depends on, directly or through others.
   ///
   /// - Parameter direct: gives a service's `dependencies`.
   public static func allDependencies(of name: String, direct: (String) -> [String]?) -> Set<String> {
@@ -63,7 +63,7 @@ extension Stack {
   /// Whether a job has the field `isAwaited`.
   public var hasAwaitedJobs: Bool { services.contains { $0.job?.isAwaited != nil } }
 
-  /// The services that one depends on, directly or through others.
+  /// The services that a service depends on, directly or through others.
   public func allDependencies(of name: String) -> Set<String> {
     Service.allDependencies(of: name) { next in services.first { $0.name == next }?.dependencies }
   }

@@ -21,7 +21,7 @@ public struct UpdateCommands: Hashable, Codable, Sendable {
 
   public var before: [String]?
   public var after: [String]?
-  /// For each of the two.
+  /// The time limit for each of the two commands.
   public var timeLimit: Duration
 
   public static let defaultTimeLimit = Duration.seconds(3_600)
@@ -34,7 +34,7 @@ public struct UpdateCommands: Hashable, Codable, Sendable {
 
   public subscript(stage: Stage) -> [String]? { stage == .before ? before : after }
 
-  /// Those that have a command, in their order.
+  /// The stages that have a command, in their order.
   public var stages: [Stage] { Stage.allCases.filter { self[$0] != nil } }
 }
 
@@ -49,7 +49,8 @@ extension UpdateCommands: WireRecord {
 }
 
 extension TaskTemplate {
-  /// For a container that runs beside the service's tasks. Each omitted setting could bring it their traffic.
+  /// The template for a container that runs beside the service's tasks. Each omitted setting could bring it
+  /// their traffic.
   public var withoutTraffic: TaskTemplate {
     var template = self
     template.ports = []

@@ -6,7 +6,7 @@ public struct RouteOptions: Hashable, Codable, Sendable {
   public var canonicalHost: String?
   /// The cluster's name of the secret with the `RouteLogins`.
   public var password: String?
-  /// In CIDR form, sorted. Nil admits every address.
+  /// The allowed networks, in CIDR form, sorted. Nil admits every address.
   public var allowedNetworks: [String]?
   public var compresses = false
   /// The cluster's name of the config with the page for 503.

@@ -9,11 +9,11 @@ public struct ServiceEndpoint: Hashable, Codable, Sendable {
   public var tcpPorts: [Int] = []
   /// Those of the service's networks that it declares `internal`, sorted; nil if there are none.
   public var internalNetworks: [String]?
-  /// From `tercet.route`, in its order; nil if there are none.
+  /// The routes from `tercet.route`, in its order; nil if there are none.
   public var routes: [HostRoute]?
-  /// Nil if everything in it has its default.
+  /// The TLS settings of the routes, or nil if all have their defaults.
   public var routeTLS: RouteTLS?
-  /// Nil without routes, and if everything in it has its default.
+  /// The options of the routes. Nil without routes, and if all options have their defaults.
   public var routeOptions: RouteOptions?
 
   public init() {}
@@ -22,7 +22,7 @@ public struct ServiceEndpoint: Hashable, Codable, Sendable {
 /// One more name of a service, on one network.
 public struct NetworkAlias: Hashable, Codable, Sendable {
   public var name: String
-  /// By full name.
+  /// The network's full name.
   public var network: String
 
   public init(name: String, network: String) {
@@ -54,9 +54,9 @@ public struct Purger: Hashable, Codable, Sendable {
   public var service: ProvidedService
   /// The Varnish service of the same stack.
   public var cache: String
-  /// Where its containers take HTTP.
+  /// Where the cache's containers take HTTP.
   public var port: Int
-  /// The hosts under which it caches the site.
+  /// The hosts under which the cache caches the site.
   public var sites: [String]
   /// The listed headers of a purge, in lower case; nil if there are none. They are passed on even if they are harmless,
   /// and flush a cache with the label `tercet.cache`.
@@ -93,14 +93,14 @@ extension Service {
   /// Container ports that expect a PROXY protocol header on connections from a published port.
   public var proxyProtocolPorts: [Int] { ports(labelled: Self.proxyProtocolLabel) }
 
-  /// Whether its routes and published ports pass on `PURGE`, `BAN` and the like.
+  /// Whether the service's routes and published ports pass on `PURGE`, `BAN` and the like.
   public var allowsPublicPurges: Bool { labels[ServiceLabel.allowPurge.rawValue] == "true" }
 
   package func ports(labelled label: String) -> [Int] { labels[label].flatMap(Self.ports(inLabel:)) ?? [] }
 }
 
 extension TaskTemplate {
-  /// The full names of its networks, the stack's default one if it names none.
+  /// The full names of the template's networks, the stack's default one if it names none.
   public func networks(inStack stack: String) -> [String] {
     networks.isEmpty ? ["\(stack)_default"] : networks
   }

@@ -8,12 +8,12 @@ public struct SecretSetting<Owner> {
 }
 
 extension DatabaseSpecification {
-  /// The state fills these in at each deploy, and again when an operator replaces the secret.
+  /// The state fills these settings in at each deploy, and again when an operator replaces the secret.
   public var secretSettings: [SecretSetting<DatabaseSpecification>] {
     passwordSettings + backupSecretSettings
   }
 
-  /// Those of the owner's and the roles' passwords.
+  /// The settings of the owner's and the roles' passwords.
   var passwordSettings: [SecretSetting<DatabaseSpecification>] {
     var paths: [(value: WritableKeyPath<Self, String>, name: WritableKeyPath<Self, String?>)] = [
       (\.password, \.passwordSecret)
@@ -27,14 +27,14 @@ extension DatabaseSpecification {
     }
   }
 
-  /// As its stack file has it: without the values that came from secrets.
+  /// The specification as its stack file has it: without the values that came from secrets.
   public var withoutSecretValues: DatabaseSpecification {
     var result = self
     for setting in secretSettings { result[keyPath: setting.value] = "" }
     return result
   }
 
-  /// Makes it deployable on a trial state that may lack its secrets.
+  /// Makes the specification deployable on a trial state that may lack its secrets.
   public mutating func replaceSecretsByPlaceholders() {
     for setting in secretSettings {
       self[keyPath: setting.value] = "placeholder"
@@ -44,7 +44,7 @@ extension DatabaseSpecification {
 }
 
 extension Stack {
-  /// The secrets that its services, databases, certificates and volumes need, sorted.
+  /// The secrets that the stack's services, databases, certificates and volumes need, sorted.
   public var usedSecrets: [SecretID] {
     let mounted = services.flatMap { $0.template.secrets ?? [] }.map(\.id)
     let credentials = (certificates ?? []).flatMap(\.usedSecrets) + (volumes ?? []).flatMap(\.usedSecrets)
@@ -52,7 +52,7 @@ extension Stack {
     return Set(mounted + routed + databases.flatMap(\.secretSettings).map(\.id) + credentials).sorted()
   }
 
-  /// The secrets that it needs and does not define.
+  /// The secrets that the stack needs and does not define.
   public var externalSecrets: [SecretID] {
     let own = Set((secrets ?? []).map(\.id) + certificateFiles)
     return usedSecrets.filter { !own.contains($0) }
@@ -60,10 +60,11 @@ extension Stack {
 
   public var hasSecrets: Bool { secrets != nil || certificates != nil || !usedSecrets.isEmpty }
 
-  /// With a version for each mount that names none: the stack's own, or else the cluster's current one.
+  /// The stack with a version for each mount that names none: the stack's own, or else the cluster's current
+  /// one.
   public func resolvingSecretVersions(current: (SecretID) -> String?) -> Stack {
     var stack = self
-    // Looked up only, never iterated.
+    // The map is looked up only, never iterated.
     let own = Dictionary((secrets ?? []).map { ($0.id, $0.version) }) { first, _ in first }
     for place in services.indices {
       stack.services[place].template.secrets = services[place].template.secrets?.map { mount in

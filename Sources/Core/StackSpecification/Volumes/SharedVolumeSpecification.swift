@@ -2,9 +2,9 @@ public import WireFormat
 
 /// A top-level volume of a stack file that has `x-shared`. Its files are in a database, and every node can mount them.
 public struct SharedVolumeSpecification: Hashable, Codable, Sendable {
-  /// Its key in the file, which also names its `FileStore`.
+  /// The volume's key in the file, which also names its `FileStore`.
   public var name: String
-  /// The name by which services mount it.
+  /// The name by which services mount the volume.
   public var source: String
   /// A database of the same stack.
   public var database: String

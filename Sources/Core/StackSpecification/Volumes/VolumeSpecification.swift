@@ -3,11 +3,12 @@ public import WireFormat
 
 /// A top-level volume of a stack file that has `x-backup` or `x-disposable`.
 public struct VolumeSpecification: Hashable, Codable, Sendable {
-  /// Its key in the file.
+  /// The volume's key in the file.
   public var name: String
   /// The name that Docker knows it by.
   public var source: String
-  /// Nil for a disposable volume. The values of secrets are not filled in: see `SecretMap`.
+  /// The backup settings, or nil for a disposable volume. The values of secrets are not filled in: see
+  /// `SecretMap`.
   public var backup: BackupSettings?
   public var procedure = BackupProcedure()
   /// True only in a stack that `tercet cluster import` submits: a volume that is new to the cluster keeps its
@@ -31,7 +32,7 @@ public struct BackupProcedure: Hashable, Codable, Sendable {
   public var check: [String]
   /// The volume's writers stop for a last pass.
   public var stops = false
-  /// For each command, and for the stop.
+  /// The time limit for each command, and for the stop.
   public var timeLimit: Duration = .seconds(600)
   /// The stack's jobs that never run during a backup.
   public var excludedJobs: [String]
@@ -59,7 +60,7 @@ extension VolumeSpecification {
 
   public var usedSecrets: [SecretID] { backup?.secretSettings.map(\.id) ?? [] }
 
-  /// Makes it deployable on a trial state that may lack its secrets.
+  /// Makes the specification deployable on a trial state that may lack its secrets.
   public mutating func replaceSecretsByPlaceholders() {
     for setting in backup?.secretSettings ?? [] {
       backup?[keyPath: setting.value] = "placeholder"
@@ -73,7 +74,7 @@ extension VolumeSpecification {
       && source.allSatisfy { isValidName("a\($0)") }
   }
 
-  /// Why it cannot be deployed; nil if it can.
+  /// Why the volume cannot be deployed; nil if it can.
   package var diagnostic: String? {
     guard isValidName(name) else { return "the name is not valid" }
     guard let backup else { return nil }

@@ -6,7 +6,7 @@ public import WireFormat
 /// The driver never deletes it with its container. The reconciler passes it to the slot's next task, keeps it, or has it
 /// deleted.
 public struct AnonymousVolume: Hashable, Sendable {
-  /// Docker's name.
+  /// Docker's name for the volume.
   public var name: String
   public var service: ServiceName
   public var slot: Int
@@ -16,15 +16,15 @@ public struct AnonymousVolume: Hashable, Sendable {
   public var firstTask: TaskID
   /// The task whose container has the volume, or had it last.
   public var task: TaskID
-  /// It holds more than Docker's copy of the image's files, or the driver cannot tell. While the task runs, the driver
-  /// learns that with a delay.
+  /// Whether the volume holds more than Docker's copy of the image's files, or the driver cannot tell. While
+  /// the task runs, the driver learns that with a delay.
   public var isWritten = false
   /// When its container was gone, in milliseconds since 1970; nil while the container exists. On one node, a later
   /// release always has a higher value.
   public var keptMilliseconds: Int64?
   /// Another volume of its slot and path was released later on this node, so this one is never passed on.
   public var isSuperseded = false
-  /// One of its tasks has worked: see `TaskEnd.hasWorked`.
+  /// Whether one of the volume's tasks has worked: see `TaskEnd.hasWorked`.
   public var hasWorked = false
 
   public init(name: String, target: String, task: TaskID, identity: TaskIdentity) {
@@ -40,7 +40,7 @@ public struct AnonymousVolume: Hashable, Sendable {
 
   public func isOf(_ service: ServiceName, slot: Int) -> Bool { self.slot == slot && self.service == service }
 
-  /// Whether both were made for the same path of the same slot.
+  /// Whether both volumes were made for the same path of the same slot.
   public func sharesPlace(with other: Self) -> Bool {
     isOf(other.service, slot: other.slot) && target == other.target
   }
@@ -55,7 +55,8 @@ extension AnonymousVolume {
   public struct TaskEnd: Hashable, Sendable {
     private static let provenAfter = Duration.seconds(600)
 
-    /// It never started, exited with an error, or had not passed its health check when it was stopped.
+    /// Whether the task never started, exited with an error, or had not passed its health check when it was
+    /// stopped.
     public var hasFailed: Bool
     public var runTime: Duration
 
@@ -64,7 +65,8 @@ extension AnonymousVolume {
       self.runTime = runTime
     }
 
-    /// False for the tasks of a crash loop, whose volumes are worth less than that of the task before them.
+    /// Whether the task has worked. False for the tasks of a crash loop, whose volumes are worth less than
+    /// that of the task before them.
     public var hasWorked: Bool { !hasFailed || runTime >= Self.provenAfter }
   }
 }

@@ -6,10 +6,11 @@ extension Service {
 }
 
 extension ServiceState {
-  /// Whether its tasks continue with the anonymous volumes of their predecessors.
+  /// Whether the service's tasks continue with the anonymous volumes of their predecessors.
   public var passesOnVolumes: Bool { !isJob && !specification.hasDisposableVolumes }
 
-  /// Whether it is a single `stop-first` replica, whose anonymous volumes may be the only copy of its data.
+  /// Whether the service is a single `stop-first` replica, whose anonymous volumes may be the only copy of
+  /// its data.
   public var reliesOnOwnVolumes: Bool {
     specification.isSingle && specification.update.order == .stopFirst && passesOnVolumes
   }
@@ -42,7 +43,8 @@ extension Mount {
 }
 
 extension TaskLaunch {
-  /// Those of `inheritableVolumes` at whose paths the container would otherwise get a fresh anonymous volume.
+  /// The volumes of `inheritableVolumes` at whose paths the container would otherwise get a fresh anonymous
+  /// volume.
   ///
   /// - Parameter imageVolumes: the paths that the image declares with `VOLUME`.
   public func inheritedVolumes(imageVolumes: [String]) -> [AnonymousVolume] {

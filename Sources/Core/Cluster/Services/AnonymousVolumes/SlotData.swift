@@ -9,7 +9,7 @@ public struct SlotData: Hashable, Sendable {
   public var node: String
   /// The task that served when this was recorded. Its successors on the node continue its data.
   public var task: TaskID
-  /// The entry that recorded it.
+  /// The entry that recorded this.
   public var index: Index
   /// The node that the slot has left, for as long as that may keep a volume of the slot.
   public var formerNode: String?

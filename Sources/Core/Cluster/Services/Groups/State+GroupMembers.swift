@@ -56,7 +56,8 @@ extension State {
 }
 
 extension ServiceState {
-  /// Nil unless an update that can fail is giving it another image. A job and a first version have no such update.
+  /// The earlier revision, or nil unless an update that can fail is giving the service another image. A job
+  /// and a first version have no such update.
   fileprivate var revisionBeforeNewImage: UInt64? {
     guard !isJob, gate != .beforeFirstVersion, isUpdateUndecided,
       specification.update.failureAction != .proceed,

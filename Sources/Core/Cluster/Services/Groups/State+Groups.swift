@@ -150,10 +150,11 @@ extension State {
 }
 
 extension ServiceState {
-  /// Whether its own update has finished, and it waits for the rest of its `DeployGroup`.
+  /// Whether the service's own update has finished, and it waits for the rest of its `DeployGroup`.
   public var isUnderWatch: Bool { rollout?.isFinished ?? false }
 
-  /// Whether its update may yet succeed or fail by itself. A pause behind a gate ends when the command is repeated.
+  /// Whether the service's update may yet succeed or fail by itself. A pause behind a gate ends when the
+  /// command is repeated.
   var isUpdateUndecided: Bool { rollout?.phase == .updating || gate != .open }
 
   /// Whether a later revision than this one has been rolled out in full.

@@ -1,7 +1,7 @@
 /// The images that one node should hold, by key. The node works from this list, and the status compares it with the
 /// node's report.
 package struct ImageNeeds: Equatable, Sendable {
-  /// In rising order.
+  /// The cases are in rising order.
   package enum Urgency: Comparable, Sendable {
     /// The node does not get the image, but offers it to others if it has it.
     case spare
@@ -14,13 +14,13 @@ package struct ImageNeeds: Equatable, Sendable {
   }
 
   package struct Need: Hashable, Sendable {
-    /// Without a login.
+    /// The image, without a login.
     package let image: ImageRequest
     package var urgency = Urgency.spare
-    /// Of all stacks that use the image.
+    /// The logins of all stacks that use the image.
     package var logins: [RegistryLogin] = []
-    /// It is pulled before a task or an update waits for it. A bare name is not: it may stand for a local build, and
-    /// belong to somebody else in a registry.
+    /// Whether the image is pulled before a task or an update waits for it. A bare name is not: it may stand
+    /// for a local build, and belong to somebody else in a registry.
     package var isPulledInAdvance = false
   }
 
@@ -92,7 +92,7 @@ extension PlanningState {
 }
 
 extension Node {
-  /// Workers send none: a compromised one could otherwise run its code on other nodes.
+  /// Workers send no images: a compromised one could otherwise run its code on other nodes.
   package func sendsImages(to other: Node) -> Bool {
     name != other.name && description.isManager && description.runsContainers
       && description.architecture == other.description.architecture

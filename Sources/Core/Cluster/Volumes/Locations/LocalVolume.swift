@@ -9,9 +9,11 @@ public struct LocalVolume: Hashable, Sendable {
     public enum Role: UInt64, Hashable, Sendable {
       /// The services that mount the volume and follow it run here.
       case sole = 0
-      /// The same, but nothing has written to it yet, so it still follows the volumes that services connect it to.
+      /// The volume's services run here, but nothing has written to the volume yet, so it still follows the
+      /// volumes that services connect it to.
       case planned = 1
-      /// Only replicated services write to it, and their tasks on other nodes have copies of their own.
+      /// Only replicated services write to the volume, and their tasks on other nodes have copies of their
+      /// own.
       case spread = 2
     }
 
@@ -32,9 +34,9 @@ public struct LocalVolume: Hashable, Sendable {
     }
   }
 
-  /// `Mount.volumeName(for:)`.
+  /// The result of `Mount.volumeName(for:)`.
   public var name: String
-  /// Several only if constraints keep its writers apart.
+  /// A volume has several homes only if constraints keep its writers apart.
   public var homes: [Home] = []
   /// The node on which each slot last wrote to it.
   var slots = SortedMap<Slot, String>()
@@ -46,9 +48,9 @@ public struct LocalVolume: Hashable, Sendable {
   var pendingEpoch: UInt64?
   /// The entry since which no service mounts it.
   var unusedSince: Index?
-  /// The backups that it had when its `x-backup` was removed, without their settings.
+  /// The backups that the volume had when its `x-backup` was removed, without their settings.
   var formerBackups: VolumeState?
-  /// The entry that began its `VolumeSearch`; nil if there is none.
+  /// The entry that began the volume's `VolumeSearch`; nil if there is none.
   public internal(set) var searchedSince: Index?
   /// A search has ended since the volume came into use.
   var wasSearched = false

@@ -3,7 +3,7 @@
 
 /// The services that mount one volume.
 private struct Users: Hashable {
-  /// Those that have to run where its data is.
+  /// The services that have to run where the volume's data is.
   var followers: [ServiceName] = []
   var writers: [ServiceName] = []
 
@@ -41,7 +41,7 @@ extension Storage {
       if $0.unusedSince != nil { $0.wasSearched = false }
     }
     let placed = placedTasks
-    // By the version of a task. Looked up only, never iterated.
+    // The written volumes, by the version of a task. The map is looked up only, never iterated.
     var written: [ServiceRevision: Set<String>] = [:]
     for (name, users) in users where !users.writers.isEmpty {
       for writer in users.writers {
@@ -63,7 +63,7 @@ extension Storage {
       }
       if !users.hasPinnedWriter { loosenHomes(of: name, writers: users.writers) }
     }
-    // Looked up only, never iterated.
+    // The map is looked up only, never iterated.
     let declared = Dictionary(grouping: volumes.values.map(\.specification), by: \.source)
     for name in users.keys { updateEpochs(of: name, declared: declared[name] ?? []) }
     // A volume that is planned on a node may pass that on, through another service.

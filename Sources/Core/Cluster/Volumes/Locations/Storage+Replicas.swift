@@ -150,7 +150,7 @@ extension State {
 }
 
 extension Intent {
-  /// Whether it is refused if it lets replicas split a volume. A way back to an earlier state is not.
+  /// Whether the intent is refused if it lets replicas split a volume. A way back to an earlier state is not.
   var isCheckedForSplits: Bool {
     switch self {
     case .deploy(let stack): stack.isImported != true
@@ -160,7 +160,7 @@ extension Intent {
     }
   }
 
-  /// Whether it brings the service's definition.
+  /// Whether the intent brings the service's definition.
   fileprivate func defines(_ name: ServiceName) -> Bool {
     switch self {
     case .deploy(let stack): stack.name == name.stack
@@ -169,13 +169,14 @@ extension Intent {
     }
   }
 
-  /// Whether it brings that definition from a stack file.
+  /// Whether the intent brings the service's definition from a stack file.
   fileprivate func declares(_ name: ServiceName) -> Bool {
     if case .edit(let edit) = self, edit.deployment == nil { return false }
     return defines(name)
   }
 
-  /// Whether it may change a service's replicas, mounts or labels, the nodes that fit it, or a volume's first home.
+  /// Whether the intent may change a service's replicas, mounts or labels, the nodes that fit it, or a
+  /// volume's first home.
   var mayChangeReplicaPlacements: Bool {
     switch self {
     case .deploy, .edit, .remove, .scale, .rollout, .rollBack, .rollBackStack, .label, .forget, .job,

@@ -25,8 +25,8 @@ extension Storage {
 }
 
 extension ServiceState {
-  /// Whether its tasks need the files that a named volume has already. Replicas that only read a volume do not follow it
-  /// until its data is found on one node.
+  /// Whether the service's tasks need the files that a named volume has already. Replicas that only read a
+  /// volume do not follow it until its data is found on one node.
   var awaitsSearches: Bool {
     specification.mode != .global && !specification.isMovable && replicaPlacement != .split
   }
@@ -36,7 +36,7 @@ extension LocalVolume {
   /// The key tells the answers to one search from those to the next.
   public var searchProof: VolumeProof? { searchedSince.map { .search(for: name, key: $0) } }
 
-  /// Nil unless a search is under way.
+  /// The search's result, or nil unless a search is under way.
   ///
   /// - Parameter node: the node that has the data; nil if the services may start anywhere.
   public func searchResult(_ node: String?) -> VolumeSearch.Result? {
@@ -56,9 +56,9 @@ extension VolumeProof {
 
 /// A volume that no new task may mount yet.
 public enum AwaitedVolume: Hashable, Sendable, CustomStringConvertible {
-  /// See `VolumeSearch`.
+  /// A volume that is being searched for: see `VolumeSearch`.
   case searched(source: String)
-  /// See `SharedVolume.Fill`.
+  /// A shared volume that is not filled yet: see `SharedVolume.Fill`.
   case unfilled(source: String)
 
   public var description: String {
@@ -152,7 +152,7 @@ extension Storage {
 }
 
 extension Intent {
-  /// The stack in which it may give a volume its first task.
+  /// The stack in which the intent may give a volume its first task.
   var searchedStack: String? {
     switch self {
     case .deploy(let stack): stack.name

@@ -40,7 +40,8 @@ struct VolumeHomes: VolumePins {
     let fitting = homes.filter { services.fits(user, on: nodes[$0]) }
     // Every machine has its own host paths, so a constraint chooses among them.
     guard fitting.isEmpty, !name.hasPrefix("/") else { return fitting }
-    // It gets a copy of its own only if no node could serve both it and the writers. Otherwise it waits for a move.
+    // The service gets a copy of its own only if no node could serve both it and the writers. Otherwise it
+    // waits for a move.
     return homes.filter { home in
       volume.slots.allSatisfy { slot, node in
         let template = services[slot.service]?.specification.template

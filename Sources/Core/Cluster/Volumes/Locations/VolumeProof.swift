@@ -6,7 +6,7 @@ public enum VolumeMark: Hashable, Sendable {
   case absent
   case unmarked
   case epoch(UInt64)
-  /// It cannot have a mark, as a single file or a directory on a network file system.
+  /// The volume cannot have a mark, as a single file or a directory on a network file system.
   case unmarkable
 }
 
@@ -19,7 +19,7 @@ public struct VolumeProof: Hashable, Sendable {
   public var source: String
   /// Names the mark. Clusters, nodes and volumes that share a directory each have their own.
   public var key: UInt64
-  /// False on a node that should not have the data. It only looks for a copy that is newer than the log.
+  /// Whether the node should have the data. Any other node only looks for a copy that is newer than the log.
   public var isHome: Bool
   /// The lowest acceptable mark; 0 adopts whatever is there.
   public var oldest: UInt64
@@ -47,9 +47,9 @@ public struct VolumeProof: Hashable, Sendable {
 
   public enum Verdict: Hashable, Sendable {
     case fits
-    /// It fits, and the node writes `epoch` as its mark.
+    /// The data fits, and the node writes `epoch` as its mark.
     case needsMark
-    /// No container may mount it, and it is neither backed up nor moved.
+    /// No container may mount the directory, and it is neither backed up nor moved.
     case mismatch(reason: String)
   }
 
@@ -86,7 +86,7 @@ public struct VolumeSighting: Hashable, Sendable {
   /// Only for a search: whether the directory has content, and when a backup last copied it, if it records that.
   public var hasFiles = false
   public var backupMilliseconds: Int64?
-  /// Only for a search: the volume exists, but its files cannot be listed.
+  /// Whether a search has found that the volume exists, but its files cannot be listed.
   public var isUnreadable = false
 
   public init(proof: VolumeProof, mark: VolumeMark) {
@@ -96,7 +96,7 @@ public struct VolumeSighting: Hashable, Sendable {
 
   public var searchAnswer: VolumeSearch.Answer { isUnreadable ? .unreadable : hasFiles ? .files : .empty }
 
-  /// Nil if the log has nothing to learn from it.
+  /// The confirmation, or nil if the log has nothing to learn from the sighting.
   public var confirmation: VolumeConfirmation? {
     guard proof.isHome, proof.oldest < proof.epoch, case .epoch(let found) = mark,
       proof.verdict(on: mark) == .fits
@@ -110,7 +110,7 @@ public struct VolumeConfirmation: Hashable, Sendable {
   public var source: String
   /// The home's epoch.
   public var epoch: UInt64
-  /// Above `epoch` if adopted data had a higher mark.
+  /// The mark, which is above `epoch` if adopted data had a higher mark.
   public var mark: UInt64
 }
 

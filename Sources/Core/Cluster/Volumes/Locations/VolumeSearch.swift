@@ -23,7 +23,7 @@ public struct VolumeSearch: Hashable, Codable, Sendable {
     /// The volume exists with a plugin or a file system of its own, so the node cannot look into it.
     case unreadable
 
-    /// Its form in a `VolumeStepReport`.
+    /// The answer's form in a `VolumeStepReport`.
     public var reported: BackupOutcome.Verdict {
       switch self {
       case .empty: .failed
@@ -49,7 +49,7 @@ public struct VolumeSearch: Hashable, Codable, Sendable {
   /// The end of a search, as the log has it.
   public struct Result: Hashable, Sendable {
     var source: String
-    /// See `LocalVolume.searchedSince`.
+    /// The value of `LocalVolume.searchedSince`.
     var since: UInt64
     /// The node that has the data; nil if the services may start anywhere.
     var node: String?

@@ -19,16 +19,16 @@ struct RequestHolds: Sendable {
   private static let grace = Duration.seconds(3)
 
   private let node: String
-  /// By database.
+  /// The holds, by database.
   private var holds = SortedMap<String, Hold>()
   private var observation: HoldObservation?
-  /// Nil while nothing is held.
+  /// The plan, or nil while nothing is held.
   private(set) var plan: HoldPlan?
   private(set) var report = HoldReport()
 
   init(node: String) { self.node = node }
 
-  /// Returns whether anything changed.
+  /// Takes an observation, and returns whether anything changed.
   mutating func take(_ seen: HoldObservation) -> Bool {
     defer { observation = seen }
     return observation != seen
@@ -245,7 +245,7 @@ extension Database {
 
 /// When a service's requests are held, by its label `tercet.hold`.
 private enum HoldPolicy {
-  /// For every stop of a primary, even if the service has no connection to it.
+  /// Requests are held for every stop of a primary, even if the service has no connection to it.
   case always
   case never
   /// The service has no label. Its requests are held if one of its tasks is a client of the server.

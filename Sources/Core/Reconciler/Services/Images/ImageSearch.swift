@@ -17,13 +17,13 @@ struct ImageSearch: Hashable, Sendable {
     var copies: [ImageRequest]
     /// A node that could send the image is heard.
     var hasSenders: Bool
-    /// Such a node is pulling it.
+    /// Whether a node that could send the image is pulling it.
     var isExpected: Bool
   }
 
   private let began: Instant
   private var roundBegan: Instant
-  /// Nil until all options of the round have failed.
+  /// The time of the next round, or nil until all options of the round have failed.
   private var nextRound: Instant?
   /// When the first round had failed. Patience begins then, so that a long pull that breaks is repeated.
   private var firstFailure: Instant?
