@@ -114,12 +114,12 @@ extension HealthcheckBody {
 }
 
 extension Port {
-  /// Such as `80/tcp`.
+  /// The engine's name for the port, such as `80/tcp`.
   fileprivate var engineName: String { "\(target)/\(transport)" }
 }
 
 extension Duration {
-  /// Rounded up, because a grace period is a minimum.
+  /// The seconds, rounded up, because a grace period is a minimum.
   var wholeSeconds: Int { Int((nanoseconds + 999_999_999) / 1_000_000_000) }
 }
 

@@ -3,11 +3,11 @@ internal import Glibc
 
 /// The main process of a running container, as `/proc` shows it.
 struct ContainerProcess: Sendable {
-  /// Such as `/proc/1234`.
+  /// The process's directory, such as `/proc/1234`.
   let directory: String
   let container: String
 
-  /// Nil if the process cannot be seen.
+  /// Returns nil if the process cannot be seen.
   init?(_ process: Int, container: String, in processDirectory: String = "/proc") {
     directory = "\(processDirectory)/\(process)"
     self.container = container

@@ -49,7 +49,7 @@ extension DockerEngine {
 
   static var wallClockMilliseconds: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
 
-  /// Nil unless the container has exited.
+  /// The container's record, or nil unless the container has exited.
   private func record(
     of details: ContainerDetails, _ condition: ContainerObservation.Condition, beforeStop: ContainerDetails?
   ) -> TaskRecord? {

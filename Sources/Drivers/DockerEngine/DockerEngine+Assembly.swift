@@ -47,7 +47,8 @@ extension DockerEngine {
     }
   }
 
-  /// Also when the caller is cancelled. A tag that stays only keeps its image from being pruned.
+  /// Removes the tag, also when the caller is cancelled. A tag that stays only keeps its image from being
+  /// pruned.
   func remove(tag: String) async {
     let request = EngineRequest(
       .delete, "/images/\(percentEncoded(tag))", query: ["noprune": "1"], what: "remove the tag \(tag)")
@@ -104,7 +105,7 @@ extension DockerEngine {
 private struct ImageManifests: Decodable {
   struct Manifest: Decodable {
     let kind: String
-    /// The store has its configuration and all of its layers.
+    /// The store has the manifest's configuration and all of its layers.
     let isAvailable: Bool
 
     enum CodingKeys: String, CodingKey {

@@ -7,7 +7,7 @@ internal import Support
 struct LogSpan {
   var tail: Int?
   var sinceNanoseconds: Int64?
-  /// Inclusive.
+  /// The end of the span, inclusive.
   var untilNanoseconds: Int64?
   var follows = false
   /// Whether an engine that loses followed lines in a rotation is polled instead.

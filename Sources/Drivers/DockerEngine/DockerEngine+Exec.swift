@@ -10,7 +10,7 @@ package struct ExecCommand: Encodable, Sendable {
   package var arguments: [String]
   package var hasInput = false
   package var hasTerminal = false
-  /// `NAME=value`.
+  /// The variables, as `NAME=value`.
   package var environment: [String] = []
   package var user: String?
   package var workingDirectory: String?
@@ -35,7 +35,7 @@ package struct ExecCommand: Encodable, Sendable {
 package struct ExecProcess: Sendable {
   package typealias Stream = LogLine.Stream
 
-  /// `/exec/ID` or `/containers/ID`.
+  /// The path in the engine's API: `/exec/ID` or `/containers/ID`.
   fileprivate let path: String
   fileprivate let channel: any Channel
   fileprivate let client: EngineClient
@@ -165,7 +165,7 @@ private struct ExecCreated: Decodable {
   enum CodingKeys: String, CodingKey { case id = "Id" }
 }
 
-/// `GET /exec/{id}/json`
+/// The answer to `GET /exec/{id}/json`.
 struct ExecState: Decodable, Sendable {
   private struct Command: Decodable, Sendable {
     let entrypoint: String?
@@ -174,11 +174,11 @@ struct ExecState: Decodable, Sendable {
 
   @DefaultEmpty var isRunning: Bool
   let exitCode: Int?
-  /// In the engine's PID namespace; 0 before it has started.
+  /// The process ID in the engine's PID namespace; 0 before it has started.
   let process: Int?
   private let command: Command?
 
-  /// As in `ExecCommand`.
+  /// The arguments, as in `ExecCommand`.
   var arguments: [String] { [command?.entrypoint ?? ""] + (command?.arguments ?? []) }
 
   private enum CodingKeys: String, CodingKey {

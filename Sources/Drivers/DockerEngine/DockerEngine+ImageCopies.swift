@@ -128,7 +128,7 @@ extension DockerEngine {
 }
 
 extension ImageRequest {
-  /// The names of its content that mean the same on all nodes. Never empty.
+  /// The names of the image's content that mean the same on all nodes. Never empty.
   var identities: [String] {
     if let digest { return [digest] }
     guard let ids = pin?.distinctIDs, !ids.isEmpty else { return [ImageName(name).canonical] }

@@ -9,7 +9,7 @@ package import Timing
 /// An image that Tercet fetched or that a service uses.
 package struct StoredImage: Sendable {
   package let details: ImageDetails
-  /// Its tags; without any, the names under which it was fetched or is used.
+  /// The image's tags; without any, the names under which it was fetched or is used.
   package let names: [String]
   /// Tercet brought it to the node, and nobody has tagged it since: it may be pruned.
   package let isOwned: Bool
@@ -22,7 +22,7 @@ package struct StoredImage: Sendable {
 // MARK: Loading, listing and pruning images
 
 extension DockerEngine {
-  /// Covers the upload and the unpacking. The server drops a stalled client much sooner.
+  /// The limit covers the upload and the unpacking. The server drops a stalled client much sooner.
   private static let loadLimit = Duration.seconds(6 * 3_600)
 
   func allImages() async throws -> [ImageDetails] {
@@ -153,7 +153,8 @@ extension DockerEngine {
     return removed
   }
 
-  /// Never by force: the engine keeps an image that has got a container or a child image meanwhile.
+  /// Removes the image, but never by force: the engine keeps an image that has got a container or a child
+  /// image meanwhile.
   func remove(_ image: ImageDetails) async throws -> Bool {
     // The engine removes an image by its ID only if it has one name at most. In the containerd store one digest
     // stands for all pulls of it, under any tag.

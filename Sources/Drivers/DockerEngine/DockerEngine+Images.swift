@@ -23,7 +23,7 @@ extension DockerEngine {
     }
   }
 
-  /// Nil when the node has no such image.
+  /// The image's details, or nil when the node has no such image.
   package func image(_ reference: String) async throws -> ImageDetails? {
     let answer = try await client.send(
       EngineRequest(.get, "/images/\(percentEncoded(reference))/json", what: "inspect the image \(reference)")
@@ -31,7 +31,8 @@ extension DockerEngine {
     return answer.status == 404 ? nil : try answer.decode(ImageDetails.self)
   }
 
-  /// For work that the reconciler does not prepare: one-off containers, drills and moves of volumes.
+  /// Provides the image for work that the reconciler does not prepare: one-off containers, drills and moves
+  /// of volumes.
   ///
   /// - Returns: the reference to create the container from.
   package func ensureImage(_ request: ImageRequest) async throws -> String {

@@ -1,7 +1,7 @@
 package import Support
 internal import Timing
 
-/// `GET /info`
+/// The answer to `GET /info`.
 package struct EngineInformation: Decodable, Sendable {
   @DefaultEmpty package var version: String
   /// Where the engine keeps images and volumes.

@@ -43,7 +43,7 @@ extension DockerEngine {
           continue
         }
       } catch DockerError.refused(_, let status, _) where status == 404 || status == 409 {
-        // It is being removed, and the archive has its last lines.
+        // The container is being removed, and the archive has its last lines.
       }
       try await archive?.read(task, LogSpan(sinceNanoseconds: known.newestNanoseconds), deliverIfNew)
       return

@@ -32,8 +32,8 @@ extension DockerEngine {
     }
   }
 
-  /// Like `logs(_:)`, but in batches, and an unreadable log does not end the others. It maps each part, because wrapping
-  /// the stream in a plain one would lose its backpressure.
+  /// Reads logs like `logs(_:)`, but in batches, and an unreadable log does not end the others. It maps each
+  /// part, because wrapping the stream in a plain one would lose its backpressure.
   public func logParts<Part: Sendable>(
     _ query: LogQuery, as transform: @escaping @Sendable (ContainerLogPart) -> Part
   ) -> AsyncThrowingStream<Part, any Error> {
@@ -157,7 +157,7 @@ extension DockerEngine {
         return try await read(details, span, to: deliver)
       }
     } catch DockerError.refused(_, let status, _) where status == 404 || status == 409 {
-      // It was removed since the listing.
+      // The container was removed since the listing.
     }
     try await archive?.read(log.task, span, deliver)
   }
@@ -172,7 +172,7 @@ private struct TaskLog: Sendable {
   /// The container is gone.
   let isArchived: Bool
 
-  /// Nil when the container lacks Tercet's labels.
+  /// Returns nil when the container lacks Tercet's labels.
   init?(_ summary: ContainerSummary) {
     let labels = summary.labels
     guard let task = Labels.taskID(labels[Labels.task]), let stack = labels[Labels.stack],

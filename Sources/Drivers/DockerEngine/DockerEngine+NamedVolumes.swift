@@ -4,31 +4,31 @@ internal import Timing
 /// A volume as the engine lists it.
 package struct NamedVolume: Hashable, Sendable {
   package let name: String
-  /// Whether a container or a move of this cluster has created it.
+  /// Whether a container or a move of this cluster has created the volume.
   package let isOwn: Bool
-  /// The stack for which this cluster has created it.
+  /// The stack for which this cluster has created the volume.
   package let stack: String?
-  /// Nil for the local driver.
+  /// The volume's plugin, or nil for the local driver.
   package let plugin: String?
-  /// The engine's directory for it.
+  /// The engine's directory for the volume.
   package let mountPoint: String
   /// The directory, disk or share that the local driver mounts there; nil for a plain volume.
   package let device: String?
-  /// Whether its files are in a directory of the node even while no container mounts it.
+  /// Whether the volume's files are in a directory of the node even while no container mounts it.
   package let isDirectory: Bool
 }
 
 /// A container in any state, whoever has created it.
 package struct MountingContainer: Hashable, Sendable {
   package let name: String
-  /// Whether this cluster removes it once its state no longer has it.
+  /// Whether this cluster removes the container once its state no longer has it.
   package let isOwn: Bool
   let volumes: [String]
   let paths: [String]
 
   package func mounts(volume: String) -> Bool { volumes.contains(volume) }
 
-  /// Whether it mounts the directory or something in it.
+  /// Whether the container mounts the directory or something in it.
   package func mounts(partOf directory: String) -> Bool {
     paths.contains { ($0 + "/").hasPrefix(directory + "/") }
   }
@@ -85,9 +85,9 @@ extension DockerEngine {
   }
 }
 
-/// `GET /volumes`
+/// The answer to `GET /volumes`.
 private struct ListedVolumes: Decodable {
-  /// Null in Docker 20.10 if there are none.
+  /// The volumes, or null in Docker 20.10 if there are none.
   let volumes: [ListedVolume]?
 
   enum CodingKeys: String, CodingKey { case volumes = "Volumes" }

@@ -68,7 +68,7 @@ final class NetworkGate: Sendable {
     }
   }
 
-  /// False while a network of the stack is being removed.
+  /// Returns false while a network of the stack is being removed.
   func beginLaunch(_ stack: String) -> Bool {
     guarded.withLock { guarded in
       guard !guarded.removals.contains(stack) else { return false }
@@ -84,7 +84,7 @@ final class NetworkGate: Sendable {
     }
   }
 
-  /// False while a container of the stack is being made.
+  /// Returns false while a container of the stack is being made.
   func beginRemoval(_ stack: String) -> Bool {
     guarded.withLock { $0.launches[stack] == nil && $0.removals.insert(stack).inserted }
   }

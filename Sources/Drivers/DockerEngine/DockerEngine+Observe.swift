@@ -8,7 +8,7 @@ extension DockerEngine {
   /// The longest that a hung container delays reports about the others.
   private static let inspectLimit = Duration.seconds(3)
 
-  /// Nil when the container is gone, or about to be.
+  /// The inspection, or nil when the container is gone, or about to be.
   ///
   /// - Parameter last: the previous inspection of the same container.
   func inspect(_ container: String, task: TaskID, last: Inspection?) async throws -> Inspection? {
@@ -109,7 +109,7 @@ extension DockerEngine {
   /// The boot time according to the current system clock.
   private static var machineStart: Int64 { now(CLOCK_REALTIME) - now(CLOCK_BOOTTIME) }
 
-  /// Milliseconds.
+  /// The clock's time, in milliseconds.
   private static func now(_ clock: clockid_t) -> Int64 {
     var time = timespec()
     clock_gettime(clock, &time)

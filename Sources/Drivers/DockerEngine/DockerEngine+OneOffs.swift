@@ -28,7 +28,8 @@ extension DockerEngine {
       result = .failure(error)
     }
     oneOffSessions.withLock { _ = $0.remove(id) }
-    // In a task of its own, because this one may be cancelled. After a failure the watch tries again.
+    // The removal runs in a task of its own, because this one may be cancelled. After a failure the watch
+    // tries again.
     await Task { _ = try? await self.removeAbandonedOneOffs(only: id) }.value
     secrets.remove(id)
     return try result.get()
@@ -58,7 +59,7 @@ extension DockerEngine {
     }
     let path = "/containers/\(container.id)"
     let streams = "stdin=\(command.hasInput ? 1 : 0)&stdout=1&stderr=1"
-    // Attached before the start, so that no output is missed.
+    // The streams are attached before the start, so that no output is missed.
     try await relay(
       path, "attach?stream=1&\(streams)&detachKeys=\(Self.detachKeys)", hasTerminal: command.hasTerminal,
       what: what,
@@ -75,7 +76,7 @@ extension DockerEngine {
     "\(service.stack)_\(service.service).run.\(id)"
   }
 
-  /// As in `Observation.oneOffs`.
+  /// The one-off tasks, as in `Observation.oneOffs`.
   func oneOffs(among containers: [ContainerSummary]) -> [TaskID] {
     let present = containers.compactMap { Labels.taskID($0.labels[Labels.oneOff]) }
     return oneOffSessions.withLock { $0 }.union(present).sorted()
@@ -118,7 +119,7 @@ extension ContainerBody {
   }
 }
 
-/// `POST /containers/{id}/wait`
+/// The answer to `POST /containers/{id}/wait`.
 private struct WaitAnswer: Decodable {
   let code: Int
 

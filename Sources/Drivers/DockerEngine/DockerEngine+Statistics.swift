@@ -3,12 +3,12 @@ internal import Timing
 /// The resource usage of a running container.
 package struct ContainerStatistics: Sendable {
   package var cpuNanoseconds: UInt64
-  /// Without the page cache that the kernel would reclaim first.
+  /// The memory in use, without the page cache that the kernel would reclaim first.
   package var memoryBytes: UInt64
 }
 
 extension DockerEngine {
-  /// Nil when the container does not run any more.
+  /// The statistics, or nil when the container does not run any more.
   package func statistics(of container: String) async throws -> ContainerStatistics? {
     let request = EngineRequest(
       .get, "/containers/\(percentEncoded(container))/stats", query: ["stream": "false", "one-shot": "true"],
@@ -23,7 +23,7 @@ extension DockerEngine {
   }
 }
 
-/// `GET /containers/{id}/stats`
+/// The answer to `GET /containers/{id}/stats`.
 private struct StatisticsAnswer: Decodable {
   struct Memory: Decodable {
     let usage: UInt64?

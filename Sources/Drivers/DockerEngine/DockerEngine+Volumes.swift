@@ -108,7 +108,7 @@ package struct ForeignVolume: Error, CustomStringConvertible {
   }
 }
 
-/// `POST /volumes/create`
+/// The body of `POST /volumes/create`.
 private struct NewVolume: Encodable {
   let name: String
   let driver: String
@@ -123,7 +123,7 @@ private struct NewVolume: Encodable {
   }
 }
 
-/// `GET /volumes/{name}`
+/// The answer to `GET /volumes/{name}`.
 private struct VolumeDetails: Decodable {
   let driver: String
   let mountPoint: String

@@ -8,7 +8,7 @@ package struct WritingContainer: Sendable {
   package let name: String
   /// The directory of its cgroup in the hierarchy that has the freezer; nil if this process cannot see it.
   package let controlGroup: String?
-  /// How long a health check can be delayed without failing; nil if it has none.
+  /// How long a health check can be delayed without failing; nil if the container has none.
   package let tolerance: Swift.Duration?
 }
 
@@ -27,7 +27,7 @@ extension DockerEngine {
     return writers
   }
 
-  /// Nil if the container has ended, or if freezing it would freeze this process.
+  /// The writing container, or nil if the container has ended, or if freezing it would freeze this process.
   private func writer(named name: String) async throws -> WritingContainer? {
     let answer = try await client.send(
       EngineRequest(.get, "/containers/\(percentEncoded(name))/json", what: "inspect the container \(name)"))

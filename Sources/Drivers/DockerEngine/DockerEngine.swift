@@ -36,7 +36,7 @@ public final class DockerEngine: Sendable {
   let oneOffSessions = Mutex<Set<TaskID>>([])
   /// An image has arrived since `retainImages` last began.
   let hasNewImages = Mutex(false)
-  /// Nil until the daemon has connected it.
+  /// The image copier, or nil until the daemon has connected it.
   let imageCopier = Mutex<ImageCopier?>(nil)
   /// A call of `retainImages` is running.
   let isRetaining = Atomic(false)
@@ -87,7 +87,7 @@ public final class DockerEngine: Sendable {
 
   // MARK: Queries
 
-  /// Nil when there is no such container.
+  /// The container's details, or nil when there is no such container.
   package func details(of container: String, within limit: Duration = .seconds(10)) async throws
     -> ContainerDetails?
   {

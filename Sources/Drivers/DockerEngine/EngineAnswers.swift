@@ -19,13 +19,13 @@ struct MessageAnswer: Decodable {
   let message: String
 }
 
-/// `GET /containers/json`
+/// An item of the answer to `GET /containers/json`.
 package struct ContainerSummary: Decodable, Hashable, Sendable {
   package let id: String
-  /// Each begins with a slash.
+  /// Each name begins with a slash.
   @DefaultEmpty var names: [String]
   package let state: String
-  /// For people, such as `Up 3 minutes (healthy)`.
+  /// The status for people, such as `Up 3 minutes (healthy)`.
   @DefaultEmpty package var status: String
   @DefaultEmpty package var labels: [String: String]
   let hostConfig: ContainerDetails.HostConfig?
@@ -95,11 +95,11 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
   }
 }
 
-/// `GET /networks`, and `GET /networks/{id}`
+/// The answer to `GET /networks`, and to `GET /networks/{id}`.
 package struct NetworkSummary: Decodable, Sendable {
   let id: String
   let name: String
-  /// RFC 3339 with nanoseconds.
+  /// The time of creation, in RFC 3339 with nanoseconds.
   @DefaultEmpty var created: String
   let scope: String?
   let isAttachable: Bool?
@@ -115,29 +115,29 @@ package struct NetworkSummary: Decodable, Sendable {
   }
 }
 
-/// `GET /containers/{id}/json`
+/// The answer to `GET /containers/{id}/json`.
 package struct ContainerDetails: Decodable, Sendable {
   package let id: String
-  /// Begins with a slash.
+  /// The name begins with a slash.
   @DefaultEmpty var name: String
-  /// RFC 3339 with nanoseconds.
+  /// The time of creation, in RFC 3339 with nanoseconds.
   @DefaultEmpty var created: String
   package let state: State
   package let config: Config
   let hostConfig: HostConfig?
   package let networkSettings: NetworkSettings?
   let mounts: [ContainerSummary.MountPoint]?
-  /// The commands that run in it, the engine's own health check included.
+  /// The commands that run in the container, the engine's own health check included.
   let executions: [String]?
 
   package struct State: Decodable, Sendable {
     package let status: String
-    /// 0 unless it runs.
+    /// The process ID; 0 unless the container runs.
     package let process: Int?
     private let reportedExitCode: Int?
     @DefaultEmpty var isOutOfMemory: Bool
     @DefaultEmpty var error: String
-    /// RFC 3339 with nanoseconds.
+    /// The time of the start, in RFC 3339 with nanoseconds.
     @DefaultEmpty package var startedAt: String
     let finishedAt: String?
     let health: Health?
@@ -162,7 +162,7 @@ package struct ContainerDetails: Decodable, Sendable {
     struct Check: Decodable, Sendable {
       let exitCode: Int?
       let output: String?
-      /// RFC 3339 with nanoseconds.
+      /// The check's start, in RFC 3339 with nanoseconds.
       let start: String?
 
       enum CodingKeys: String, CodingKey {
@@ -190,7 +190,7 @@ package struct ContainerDetails: Decodable, Sendable {
     let environment: [String]?
     @DefaultEmpty var hasTerminal: Bool
     let stopTimeoutSeconds: Int?
-    /// The engine has merged it with the image's.
+    /// The engine has merged this check with the image's.
     let healthcheck: CheckSettings?
     let shell: [String]?
 
@@ -248,7 +248,8 @@ package struct ContainerDetails: Decodable, Sendable {
       return min(Duration(nanoseconds: timeout), .seconds(86_400))
     }
 
-    /// See `ContainerObservation.checkTime`. It is at most a year, so that an image's absurd values cannot overflow.
+    /// The value for `ContainerObservation.checkTime`. It is at most a year, so that an image's absurd values
+    /// cannot overflow.
     var checkTime: Duration {
       func value(_ setting: Int64?, default standard: Double) -> Double {
         setting.flatMap { $0 > 0 ? Double($0) : nil } ?? standard
@@ -262,7 +263,7 @@ package struct ContainerDetails: Decodable, Sendable {
     let networkMode: String?
     /// The mounts that the container was created with; the container list lacks them.
     let mounts: [RequestedMount]?
-    /// By path.
+    /// The temporary file systems, by path.
     let temporaryFilesystems: [String: String]?
 
     struct RequestedMount: Decodable, Hashable, Sendable {
@@ -343,7 +344,7 @@ struct EventLine: Decodable {
 struct PullLine: Decodable {
   private struct Detail: Decodable { let message: String? }
 
-  /// Deprecated in API 1.48.
+  /// This field is deprecated in API 1.48.
   private let error: String?
   private let errorDetail: Detail?
 

@@ -3,7 +3,7 @@ internal import Support
 /// Request bodies. The keys are those of the Engine API. Nil values are omitted, so that the engine's or the
 /// image's defaults apply.
 
-/// `POST /containers/create`
+/// The body of `POST /containers/create`.
 package struct ContainerBody: Encodable {
   var image: String
   var hostname: String?
@@ -47,7 +47,7 @@ package struct ContainerBody: Encodable {
   }
 }
 
-/// Durations in nanoseconds; zero leaves the image's own.
+/// A health check, with durations in nanoseconds; zero leaves the image's own.
 struct HealthcheckBody: Encodable {
   var test: [String]
   var interval: Int64
@@ -212,7 +212,7 @@ struct EndpointBody: Encodable {
   }
 }
 
-/// `POST /networks/create`
+/// The body of `POST /networks/create`.
 struct NetworkBody: Encodable {
   var name: String
   var driver = "bridge"
@@ -231,7 +231,7 @@ struct NetworkBody: Encodable {
   }
 }
 
-/// `POST /networks/{id}/connect`
+/// The body of `POST /networks/{id}/connect`.
 struct ConnectBody: Encodable {
   var container: String
   var endpoint: EndpointBody

@@ -17,7 +17,7 @@ package final class EngineClient: Sendable {
 
   let socket: String
   private let http: HTTPClient
-  /// Those of the engine that answered last.
+  /// The API versions of the engine that answered last.
   private let versions = Mutex<ClosedRange<EngineVersion>?>(nil)
 
   init(socket: String) {

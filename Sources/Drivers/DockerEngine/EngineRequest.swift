@@ -18,7 +18,7 @@ package struct EngineRequest: Sendable {
   /// The operation, phrased to follow "cannot": `start the container example_web.1.a3f`.
   var what: String
   var body: Data?
-  /// In place of `body`; it can be sent once.
+  /// A stream in place of `body`; it can be sent once.
   var streamedBody: HTTPClientRequest.Body?
   var contentType = "application/json"
   var headers: [(name: String, value: String)] = []

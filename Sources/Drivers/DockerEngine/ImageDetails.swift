@@ -4,22 +4,23 @@ internal import ImageFingerprint
 /// An image on the node, from the engine's list or its details.
 package struct ImageDetails: Decodable, Sendable {
   package let id: String
-  /// `repository:tag`.
+  /// The tags, as `repository:tag`.
   package let tags: [String]
-  /// `repository@digest`. The containerd image store has one for every tag; see `registryDigests`.
+  /// The digests, as `repository@digest`. The containerd image store has one for every tag; see
+  /// `registryDigests`.
   let digests: [String]
-  /// Those of `digests` that show that the image came from or went to a registry.
+  /// The elements of `digests` that show that the image came from or went to a registry.
   package let registryDigests: [String]
   /// Tercet's tags, which the other lists omit: see `DockerEngine.retainImages`.
   let retentionTags: [String]
   package let bytes: Int64
-  /// Nil in the engine's list.
+  /// The fingerprint, which is nil in the engine's list.
   package let fingerprint: String?
   /// The digests of the uncompressed layers; empty in the engine's list.
   let layers: [String]
-  /// Such as `linux/amd64`. Nil in the engine's list.
+  /// The platform, such as `linux/amd64`. Nil in the engine's list.
   package let platform: String?
-  /// The paths that it declares with `VOLUME`; empty in the engine's list.
+  /// The paths that the image declares with `VOLUME`; empty in the engine's list.
   let volumes: [String]
 
   private struct Config: Decodable {

@@ -7,7 +7,7 @@ struct Inspection: Sendable {
   private static let youth = Duration.seconds(100)
 
   var observation: ContainerObservation
-  /// Nil unless the container runs and its process can be seen.
+  /// The container's process, or nil unless the container runs and its process can be seen.
   var process: ContainerProcess?
   /// The container is unhealthy, or its last check has failed and counts towards its `retries`.
   var isFailing = false
@@ -15,7 +15,7 @@ struct Inspection: Sendable {
 
   init(observation: ContainerObservation) { self.observation = observation }
 
-  /// Whether its sockets have to be read between two inspections.
+  /// Whether the container's sockets have to be read between two inspections.
   var isYoung: Bool { lastRead.map { $0.age + Self.time(since: $0.time) < Self.youth } ?? false }
 
   /// Reads the listening sockets if that is due, and otherwise keeps those of the last inspection.

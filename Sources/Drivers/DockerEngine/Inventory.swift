@@ -20,7 +20,7 @@ actor Inventory {
   private var reportedOneOffs: [TaskID] = []
   private var staleContainers: Set<String> = []
   private var isAllStale = false
-  /// Of the containers that fail their checks.
+  /// The progress of the containers that fail their checks.
   private var progress: [String: ProgressWatch] = [:]
   private(set) var memoryLimit: MemoryLimitWatch
 
@@ -70,7 +70,7 @@ actor Inventory {
     if let container { staleContainers.insert(container) } else { isAllStale = true }
   }
 
-  /// Empty when nothing changed since the last time.
+  /// The new observations, empty when nothing changed since the last time.
   ///
   /// The engine locks a container while it starts it, and while it cleans up after its exit. An inspection would wait for
   /// that, and so would the report about all other containers. The list needs no lock, so a container that is being started
@@ -83,8 +83,8 @@ actor Inventory {
     isAllStale = false
     var next: [String: Seen] = [:]
     var unknown: [(ContainerSummary, TaskID)] = []
-    // Read before the listing: a task is marked after its container was created, so one that the listing lacks
-    // was removed.
+    // This is read before the listing: a task is marked after its container was created, so one that the
+    // listing lacks was removed.
     let started = await engine.archive?.lastObservations ?? []
     let listed = try await engine.containers(matching: ["\(Labels.cluster)=\(engine.cluster)"])
     for summary in listed where summary.isOfTask {
@@ -134,7 +134,7 @@ actor Inventory {
     return changes
   }
 
-  /// Nil when the container is gone.
+  /// The container's state, or nil when the container is gone.
   private func inspect(_ summary: ContainerSummary, _ task: TaskID) async throws -> Seen? {
     do {
       return try await engine.inspect(summary.id, task: task, last: seen[summary.id]?.inspection)

@@ -15,7 +15,7 @@ final class LineBatcher: Sendable {
   /// A batch of this size is offered to the receiver.
   private let minimumBytes: Int
   private let offers: AsyncStream<Void>.Continuation
-  /// Has an element after a batch was taken.
+  /// The stream has an element after a batch was taken.
   private let takings = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
   /// Guards the batch, which the reading task fills and the delivering task takes.
   private let batch = Mutex(Batch())

@@ -11,9 +11,9 @@ public struct LogLine: Hashable, Sendable {
   public var service: ServiceName
   public var slot: Int
   public var stream: Stream
-  /// Nanoseconds since 1970 by the node's clock.
+  /// The line's time, in nanoseconds since 1970 by the node's clock.
   public var nanoseconds: Int64
-  /// Without the newline; bytes that are not UTF-8 are replaced.
+  /// The line's text, without the newline; bytes that are not UTF-8 are replaced.
   public var text: String
 
   public init(
@@ -41,9 +41,9 @@ public struct LogQuery: Hashable, Sendable {
   public var scope: Scope
   /// The number of last lines of each container; nil for all.
   public var tail: Int?
-  /// Only lines from this time on: nanoseconds since 1970.
+  /// Selects only lines from this time on: nanoseconds since 1970.
   public var sinceNanoseconds: Int64?
-  /// Only lines up to and including this time.
+  /// Selects only lines up to and including this time.
   public var untilNanoseconds: Int64?
   /// Streams new lines: for one task until it ends, otherwise until the reader stops, new tasks included.
   public var follows: Bool

@@ -22,7 +22,7 @@ package struct LogLines {
     var bytes: ArraySlice<UInt8>
   }
 
-  /// At most one for each output.
+  /// The open lines, at most one for each output.
   private var open: [Open] = []
   /// The time of the last message that had one.
   private var nanoseconds: Int64 = 0

@@ -9,7 +9,7 @@ struct LogSegment: Sendable {
   let number: Int
   var lineCount = 0
   var newestNanoseconds: Int64 = 0
-  /// On disk.
+  /// The size on disk.
   var bytes = 0
 
   var name: String { "\(task).\(number).\(lineCount).\(newestNanoseconds).segment" }

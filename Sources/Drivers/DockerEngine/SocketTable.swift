@@ -5,7 +5,7 @@ internal import Timing
 enum SocketTable {
   static let shortestInterval = Duration.milliseconds(250)
   private static let longestStart = Duration.seconds(15 * 60)
-  /// Below the time between two periodic inspections, so that each of them reads.
+  /// The interval is below the time between two periodic inspections, so that each of them reads.
   private static let longestIntervalOfStart = Duration.seconds(8)
   private static let longestInterval = Duration.seconds(60)
   private static let listeningState = "0A"
@@ -20,7 +20,7 @@ enum SocketTable {
     return sinceLastRead >= min(.milliseconds(age.milliseconds / 10), longest)
   }
 
-  /// Sorted by port.
+  /// The listening sockets, sorted by port.
   static func listeners(of process: ContainerProcess) -> [ListeningSocket] {
     // Listening sockets come first in a table. A kernel without IPv6 lacks the second table.
     listeners(in: ["tcp", "tcp6"].map { process.head(of: "net/\($0)") }.joined(separator: "\n"))

@@ -35,7 +35,7 @@ actor TaskArchive {
     var onceHealthy = Set<TaskID>()
     var passedEarly = Set<TaskID>()
     var segments: [LogSegment] = []
-    // Sorted, so that a record is read before its tail.
+    // The names are sorted, so that a record is read before its tail.
     for name in directory.names.sorted() {
       let parts = name.split(separator: ".").map(String.init)
       guard let task = Labels.taskID(parts.first) else { continue }
@@ -188,7 +188,7 @@ actor TaskArchive {
     trim()
   }
 
-  /// Also gives up space if the disk has filled meanwhile.
+  /// The removal also gives up space if the disk has filled meanwhile.
   func removeRecords(besides services: KeptLogs) {
     for (task, entry) in index.entries where !services.contains(entry.record.name) { remove(task) }
     trim()

@@ -1,7 +1,7 @@
 /// The engine's points in time: RFC 3339 with up to nanoseconds, `2026-11-23T14:16:31.058846881Z`.
 package enum Timestamp {
-  /// Nanoseconds since 1970. Nil for another format, for the engine's zero time, which means "never", and on
-  /// overflow (after April 2262).
+  /// The time in nanoseconds since 1970. Nil for another format, for the engine's zero time, which means
+  /// "never", and on overflow (after April 2262).
   package static func nanoseconds(_ text: some StringProtocol) -> Int64? {
     nanoseconds(bytes: ArraySlice(text.utf8))
   }
@@ -40,14 +40,14 @@ package enum Timestamp {
 
   static func milliseconds(_ text: some StringProtocol) -> Int64? { nanoseconds(text).map { $0 / 1_000_000 } }
 
-  /// Saturates on overflow; no log line is that new.
+  /// The result saturates on overflow; no log line is that new.
   package static func nanoseconds(sinceMilliseconds milliseconds: Int64) -> Int64 {
     let (nanoseconds, overflow) = milliseconds.multipliedReportingOverflow(by: 1_000_000)
     guard overflow else { return nanoseconds }
     return milliseconds < 0 ? .min : .max
   }
 
-  /// Seconds with nine decimals, as engine queries expect. Times before 1970 become zero.
+  /// The time in seconds with nine decimals, as engine queries expect. Times before 1970 become zero.
   package static func seconds(_ nanoseconds: Int64) -> String {
     let nanoseconds = max(0, nanoseconds)
     let fraction = String(1_000_000_000 + nanoseconds % 1_000_000_000).dropFirst()

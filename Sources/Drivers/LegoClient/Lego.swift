@@ -30,7 +30,7 @@ package struct Lego: Sendable {
   /// Removes the keys that a killed daemon has left.
   package func removeOrphans() { try? FileManager.default.removeItem(atPath: directory) }
 
-  /// Such as `4.9.1-1`.
+  /// The version, such as `4.9.1-1`.
   package static func version() async throws -> String {
     let program = try program(in: ProcessInfo.processInfo.environment["PATH"] ?? "")
     let words = try await output(of: program, ["--version"]).split(separator: " ")
@@ -65,7 +65,7 @@ package struct Lego: Sendable {
     guard let chain = (certificate.pair?.chain ?? certificate.files.first.flatMap(content))?.text,
       let identifier = SiteCertificate.identifier(ofChain: chain)
     else { return RenewalInformation() }
-    // It is not run, and only says how an order would reach the issuer.
+    // The invocation is not run, and only says how an order would reach the issuer.
     let invocation = try LegoInvocation(
       certificate, version: .four, in: directory, proxy: proxy, content: content)
     return try await invocation.withIssuer { try await $0.renewalInformation(forCertificate: identifier) }

@@ -29,7 +29,7 @@ struct DatabaseProxy: Hashable {
   let route: ServiceRouting.DatabaseRoute
   let peers: [ServiceRouting.Peer]
 
-  /// Equal on nodes that have the same servers at the same positions.
+  /// The ID is equal on nodes that have the same servers at the same positions.
   let id: String
 
   init(route: ServiceRouting.DatabaseRoute, peers: [ServiceRouting.Peer]) {

@@ -10,7 +10,7 @@ import Support
 ///     ROUTE/PORT/0      2d_0        each of those servers
 ///     ROUTE/PORT/@PEER  closed      a peer without such a server
 struct ListenerMap: Equatable, Sendable {
-  /// Each has a key and a value.
+  /// Each entry has a key and a value.
   private(set) var entries: [String] = []
 
   init(_ routing: ServiceRouting) {

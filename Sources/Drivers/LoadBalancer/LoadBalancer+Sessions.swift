@@ -75,7 +75,7 @@ extension LoadBalancer {
         } else if .now() < aloneSince + Self.successorPatience {
           isDrained = false
         } else if row.isTCP {
-          // They stay open: only the server knows whether one carries a request.
+          // The connections stay open: only the server knows whether one carries a request.
           if sparesTCP { isDrained = false }
         } else if try await worker.countSessions(at: row.proxy, slackSeconds: Self.lastTaskSlackSeconds) > 0 {
           isDrained = false
@@ -122,7 +122,7 @@ extension LoadBalancer {
 }
 
 extension StatisticsRow {
-  /// Whether it is a task of a route that has no other one, here or on a peer.
+  /// Whether the server is a task of a route that has no other one, here or on a peer.
   fileprivate func isLastServer(among rows: [StatisticsRow], reports: [PeerReport]) -> Bool {
     guard let (kind, route, _) = Route.parse(backend: proxy),
       !reports.contains(where: { $0.mayServe("\(kind):\(route)") })

@@ -3,9 +3,9 @@ package struct Traffic: Sendable {
   package struct Backend: Hashable, Sendable {
     /// The name of the published port or service address in the `Balancing`.
     package var route: String
-    /// For the status classes 1xx to 5xx.
+    /// The numbers of responses for the status classes 1xx to 5xx.
     package var responses: [UInt64]
-    /// Of a TCP backend.
+    /// The connections of a TCP backend.
     package var connections: UInt64
   }
 

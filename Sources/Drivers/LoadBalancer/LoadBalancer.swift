@@ -17,7 +17,7 @@ public actor LoadBalancer {
   public nonisolated let holder: RequestHolder
   /// An address at which this node reaches its own published ports and routes.
   public nonisolated let localAddress: String
-  /// Used unless the running HAProxy has a token.
+  /// This token is used unless the running HAProxy has a token.
   private let newToken = Int.random(in: 1 << 60 ... .max)
   /// The configuration that this process last applied.
   private var applied: Balancing?

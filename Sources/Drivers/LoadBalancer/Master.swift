@@ -7,9 +7,9 @@ struct Master: Sendable {
 
   /// The output of `show proc`.
   struct Processes: Hashable {
-    /// Since the master was started.
+    /// The reloads since the master was started.
     var reloads = 0
-    /// In a row, up to now.
+    /// The failed reloads in a row, up to now.
     var failedReloads = 0
     var oldWorkers: [Int] = []
   }
@@ -20,7 +20,7 @@ struct Master: Sendable {
   func reload() async throws(LoadBalancerError) {
     let before = try await processesWhenReady()
     _ = try await socket.ask("reload")
-    // In a task of its own, because the reload goes on when the caller is cancelled.
+    // The wait runs in a task of its own, because the reload goes on when the caller is cancelled.
     let waiting = Task {
       try await waitFor(every: .milliseconds(10), within: .milliseconds(socket.timeoutMilliseconds)) {
         () -> Processes? in

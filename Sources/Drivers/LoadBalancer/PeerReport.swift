@@ -19,7 +19,7 @@ struct PeerReport {
   static func variable(of peer: String) -> String { "proc.report_\(fingerprint(peer))" }
   static func statusVariable(of peer: String) -> String { "proc.status_\(fingerprint(peer))" }
 
-  /// Nil if the peer has not answered since the last reload, or sends no reports.
+  /// The report's text, or nil if the peer has not answered since the last reload, or sends no reports.
   let text: String?
 
   /// Whether the router would send the peer a request for which this node has no task.

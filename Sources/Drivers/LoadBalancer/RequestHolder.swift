@@ -23,7 +23,7 @@ public final class RequestHolder: Sendable {
   private let worker: Worker
   private let master: Master
   private let logger: Logger
-  /// Written by the manager's loop, and read by `run` and for reloads.
+  /// The desired hold, which is written by the manager's loop, and read by `run` and for reloads.
   private let desired = Mutex<Desired?>(nil)
   private let reloads = Mutex(Reloads())
   private let changes: AsyncStream<Void>
@@ -36,7 +36,7 @@ public final class RequestHolder: Sendable {
     (changes, didChange) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
   }
 
-  /// Returns at once; nil releases all requests.
+  /// Sets the hold and returns at once; nil releases all requests.
   public func hold(_ plan: HoldPlan?) {
     let isNew = desired.withLock { desired in
       guard desired?.plan != plan else { return false }
@@ -142,7 +142,7 @@ public final class RequestHolder: Sendable {
       do throws(LoadBalancerError) {
         try await old.worker.addTraffic(at: old.busy, to: &seen)
       } catch {
-        // It may have exited meanwhile. Otherwise its requests must not count as finished.
+        // The worker may have exited meanwhile. Otherwise its requests must not count as finished.
         guard try await master.exits(old.worker) else { throw error }
       }
     }
@@ -151,7 +151,7 @@ public final class RequestHolder: Sendable {
 }
 
 extension HoldSettings {
-  /// With a full lease from now.
+  /// Creates the settings with a full lease from now.
   fileprivate init(_ plan: HoldPlan) {
     self.init(
       until: Int(Date().timeIntervalSince1970 * 1_000) + HoldPlan.lease.milliseconds,

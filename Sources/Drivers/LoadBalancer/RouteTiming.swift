@@ -1,9 +1,9 @@
 /// The response times of one route's HTTP requests in one HAProxy process, since that process started.
 package struct RouteTiming: Hashable, Sendable {
   enum Arrival: String {
-    /// From a client. Each request enters at exactly one node.
+    /// The request comes from a client. Each request enters at exactly one node.
     case entered
-    /// From a router, usually that of another node.
+    /// The request comes from a router, usually that of another node.
     case forwarded
   }
 

@@ -7,7 +7,7 @@ public struct ServerState: Hashable, Sendable {
   public var address: String
   /// HAProxy's status: `UP`, `UP 1/2`, `DOWN`, `DRAIN`, `MAINT`, …
   public var status: String
-  /// Whether its last check passed; false before the first.
+  /// Whether the server's last check passed; false before the first.
   public var passedCheck: Bool
   /// Requests in progress, and queued requests.
   public var currentSessions: Int
@@ -16,17 +16,18 @@ public struct ServerState: Hashable, Sendable {
   public var totalSessions: Int
   public var secondsSinceChange: Int
 
-  /// It takes new requests, and not merely because it has not been checked yet. The servers of a service address
-  /// have no port to check.
+  /// Whether the server takes new requests, and not merely because it has not been checked yet. The servers
+  /// of a service address have no port to check.
   public var isServing: Bool { (status.hasPrefix("UP") && passedCheck) || status == "no check" }
 
-  /// It is new or was reloaded, and HAProxy is about to check it. That takes up to `max-spread-checks`.
+  /// Whether the server is new or was reloaded, and HAProxy is about to check it. That takes up to
+  /// `max-spread-checks`.
   public var awaitsFirstCheck: Bool { status.hasPrefix("UP") && !passedCheck && secondsSinceChange <= 1 }
 
-  /// Its checks get no connection.
+  /// Whether the server's checks get no connection.
   public var isDown: Bool { status.hasPrefix("DOWN") }
 
-  /// Nil for a server of a configuration that is not Tercet's.
+  /// The task's server, or nil for a server of a configuration that is not Tercet's.
   public var taskServer: TaskServer? { TaskServer(route: frontend, server: name) }
 
   /// The node's tasks, sorted. A task is a server for HTTP and one for TCP, and serves when both do.

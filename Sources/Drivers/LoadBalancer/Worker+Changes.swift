@@ -66,7 +66,8 @@ extension Worker {
   /// Applies a database's roles without waiting for the next checks. Does nothing if the worker lacks the database.
   func setRoles(of database: DatabaseProxy) async throws(LoadBalancerError) {
     guard let former = try await variable(database.committedVariable) else { return }
-    // Read now: with an older answer of a peer, this would close the sessions to the primary that it names.
+    // The roles are read now: with an older answer of a peer, this would close the sessions to the primary
+    // that it names.
     let roles = database.effective(given: try await variables(database.peers.map(database.variable)))
     try await setVariable(database.committedVariable, to: database.committed.rawValue)
     try await setVariable(database.effectiveVariable, to: roles.rawValue)

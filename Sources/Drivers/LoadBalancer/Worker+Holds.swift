@@ -31,8 +31,8 @@ extension Worker {
     }
   }
 
-  /// Whether it has closed its listeners. Since HAProxy 3.1, the master lists a worker as old before that, while the
-  /// successor is still starting.
+  /// Whether the worker has closed its listeners. Since HAProxy 3.1, the master lists a worker as old before
+  /// that, while the successor is still starting.
   func isStopping() async throws(LoadBalancerError) -> Bool {
     try await ask("show info").split(separator: "\n").contains("Stopping: 1")
   }

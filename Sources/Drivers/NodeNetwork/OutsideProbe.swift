@@ -11,12 +11,12 @@ internal import Timing
 /// Tests again and again whether this node reaches the outside. One target that answers is enough.
 public struct OutsideProbe: Sendable {
   public enum Target: Hashable, Sendable {
-    /// It must accept a connection.
+    /// The target must accept a connection.
     case tcp(host: String, port: Int)
     /// A GET must return a status from 200 to 399. Redirects are not followed.
     case http(url: String, host: String)
 
-    /// For logs: the rest of a URL may hold a token.
+    /// The host alone, for logs: the rest of a URL may hold a token.
     var host: String {
       switch self {
       case .tcp(let host, _), .http(_, let host): host
@@ -74,7 +74,7 @@ public struct OutsideProbe: Sendable {
       }
       report(.outside(OutsideReport(isReachable: isReachable, detectionTime: .milliseconds(detection))))
     } while await pause(for: .milliseconds(configuration.intervalMilliseconds))
-    // It fails only if it has been shut down before.
+    // The shutdown fails only if the client has been shut down before.
     try? await client.shutdown()
   }
 

@@ -17,14 +17,14 @@ struct PacketFilter {
   private var probe: IPAddress { topology.local.subnet.probeAddress }
   private var probes: String { list([probe] + topology.peers.map(\.subnet.probeAddress)) }
   private var nodes: String { list(([topology.local] + topology.peers).map(\.address)) }
-  /// Those of the underlay's IP version, a witness's included.
+  /// The other addresses of the underlay's IP version, a witness's included.
   var otherAddresses: [String] {
     Set(topology.peers.map(\.address) + topology.otherNodes).compactMap(canonicalAddress)
       .filter { $0.contains(":") == topology.isOverIPv6 }.sorted()
   }
   private var underlay: String { topology.isOverIPv6 ? "ip6" : "ip" }
 
-  /// One transaction: no packet sees half of it.
+  /// The rules as one transaction: no packet sees half of it.
   var text: String { tables.map(\.text).joined() }
 
   var tables: [(name: String, text: String)] {

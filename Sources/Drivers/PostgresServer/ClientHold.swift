@@ -6,7 +6,7 @@ internal import Glibc
 /// would do for those, but would reach the standby through the WAL and block its promotion.
 struct ClientHold {
   private let data: String
-  /// Only these are continued, because someone else may have stopped others.
+  /// Only these processes are continued, because someone else may have stopped others.
   private var stopped: Set<pid_t> = []
 
   /// Takes over the hold of a guard that has died.
@@ -18,7 +18,7 @@ struct ClientHold {
     stopped = Set(([server.pid] + sessions(of: server)).filter(Self.isStopped))
   }
 
-  /// Call it at each step, because a connection from just before may have become a session.
+  /// Call this at each step, because a connection from just before may have become a session.
   mutating func keep(on server: ServerProcess) {
     stop(server.pid)
     for pid in sessions(of: server) { stop(pid) }

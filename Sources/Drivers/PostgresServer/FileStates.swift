@@ -10,6 +10,6 @@ package struct FileStates {
     }
   }
 
-  /// It takes one `stat` for each file.
+  /// The check takes one `stat` for each file.
   package var areCurrent: Bool { files.allSatisfy { FileState($0.path) == $0.state } }
 }

@@ -37,7 +37,7 @@ actor GuardLink {
   nonisolated func renewLease(tolerance: Tolerance) {
     fence.withLock { $0.renew(at: PrimaryGuard.now, tolerance: tolerance) }
     guard !isRenewing.exchange(true, ordering: .acquiring) else { return }
-    // It goes to the actor's thread without a detour through the pool.
+    // The renewal goes to the actor's thread without a detour through the pool.
     Task.immediate { await self.renew(tolerance) }
   }
 

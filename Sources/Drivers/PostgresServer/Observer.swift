@@ -12,7 +12,7 @@ actor Observer {
   private let directory: DatabaseDirectory
   private let configuration: PostgresServer.Configuration
   private nonisolated let executor: QueueExecutor
-  /// Reused between observations, because each new connection costs the server a process.
+  /// The connection is reused between observations, because each new connection costs the server a process.
   private var connection: (server: ServerProcess.Identity, connection: Connection)?
   private let stored: StoredData
   /// Observations are numbered as they begin, and may end in another order.
@@ -49,8 +49,8 @@ actor Observer {
   private var limitsReadAt: ContinuousClock.Instant?
   /// The server's upstream at the last observation.
   nonisolated let upstream = Mutex<DatabaseAction.Upstream?>(nil)
-  /// These two take thirty system calls to read, so routine observations reuse them for less than a second,
-  /// and only while their files are unchanged.
+  /// These two records take thirty system calls to read, so routine observations reuse them for less than a
+  /// second, and only while their files are unchanged.
   private var records: DirectoryRecords?
   private var installed: (versions: [Int], until: ContinuousClock.Instant) = ([], .now)
   private var installationFiles: FileStates?
@@ -89,7 +89,8 @@ actor Observer {
   /// Whether the last observation has found the server idle, and nothing has happened since.
   nonisolated var isIdle: Bool { wasIdle.load(ordering: .relaxed) }
 
-  /// Like `rest`, for an idle server. It also ends when one of the files that `IdleWatch` names has changed.
+  /// Rests like `rest`, for an idle server. It also ends when one of the files that `IdleWatch` names has
+  /// changed.
   func restWhileIdle(checkingEvery interval: Swift.Duration) async -> Bool {
     let end = ContinuousClock.now + IdleWatch.queryInterval
     if executor.isAwaited { await Task.yield() }

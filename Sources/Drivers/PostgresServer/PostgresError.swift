@@ -49,7 +49,7 @@ public enum PostgresError: QuotingError, Hashable {
   case notRunning(database: String)
   case startFailed(database: String, log: String)
   case stillStarting(database: String, directory: String)
-  /// It had to be ended without a shutdown checkpoint.
+  /// The server had to be ended without a shutdown checkpoint.
   case stoppedHard(database: String, reason: String)
   case toolFailed(tool: String, status: ToolStatus, message: String)
   case connectionFailed(String)

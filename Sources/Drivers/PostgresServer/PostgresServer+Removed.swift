@@ -8,9 +8,9 @@ extension PostgresServer {
     public let epoch: UInt64
     /// Whether `tercet db copy` has made the data.
     public let isCopy: Bool
-    /// Why it may have commits that no backup has.
+    /// Why the directory may have commits that no backup has.
     public let doubt: String?
-    /// Why it cannot be deleted.
+    /// Why the directory cannot be deleted.
     public let obstacle: String?
   }
 

@@ -15,7 +15,7 @@ extension PrimaryFence {
 public struct PrimaryGuard {
   /// The first argument with which the guard program is started; the second is the database's directory.
   public static let command = "guard-database"
-  /// About 10 s. By the clock, a stall of this process would end it.
+  /// The limit is about 10 s. By the clock, a stall of this process would end it.
   private static let idleStepLimit = 100
   private static let interval = Swift.Duration.milliseconds(100)
   /// How often a settled fence asks whether its standby is back.
@@ -35,8 +35,8 @@ public struct PrimaryGuard {
   /// The server that has shown the closed fence to hold, and how often one has shown the opposite since.
   private var proof: (server: ServerProcess.Identity?, leaks: Int) = (nil, 0)
   private var sweep = SessionSweep()
-  /// Set once the fence is proven and the last session has ended. No session can begin while these files are unchanged,
-  /// so the guard need not search the machine's processes.
+  /// This is set once the fence is proven and the last session has ended. No session can begin while these
+  /// files are unchanged, so the guard need not search the machine's processes.
   private var settled: (files: FileStates, nextStep: Instant)?
 
   static var now: Instant { Instant(nanoseconds: GuardProcess.nanosecondsSinceBoot) }
@@ -49,7 +49,7 @@ public struct PrimaryGuard {
     var own = PrimaryGuard(
       directory: layout, fence: FenceFile.isClosed(in: layout.data) ? .lapsed : PrimaryFence(at: now),
       hold: ClientHold(data: layout.data))
-    // On a thread of its own, so that it never delays the fence.
+    // The watch runs on a thread of its own, so that it never delays the fence.
     QueueExecutor.detach(label: "postgres.clients") { SilentClients.watch(serverIn: layout.data) }
     var idleSteps = 0
     // The directory of a removed database is renamed, and a new one needs a guard with its own lock.
@@ -141,7 +141,7 @@ public struct PrimaryGuard {
 
   private func killServer() { for pid in ServerProcess.all(in: data) { kill(pid, SIGKILL) } }
 
-  /// For a server that is overloaded or hung: judges by its configuration file and process titles.
+  /// Judges a server that is overloaded or hung by its configuration file and process titles.
   private func seemsExposed(_ server: ServerProcess) -> Bool {
     let waits = DurableFile.text(data + "/tercet.conf")?.contains("synchronous_standby_names = '\"") ?? true
     return waits

@@ -17,8 +17,8 @@ package struct RejoinEstimate: Hashable, Sendable {
     self.dataBytes = dataBytes
   }
 
-  /// Asks the primary. Nil if it has kept too little WAL for a copy to pay, because measuring the data reads its
-  /// directories. Throws if a database is closed to the replication role.
+  /// Asks the primary. Returns nil if it has kept too little WAL for a copy to pay, because measuring the
+  /// data reads its directories. Throws if a database is closed to the replication role.
   init?(asking primary: Connection) throws {
     func number(_ query: String) throws -> UInt64? {
       try primary.query(query, within: .seconds(5)).first?[0].flatMap { UInt64($0) }

@@ -5,7 +5,7 @@ internal import Glibc
 public struct RemovedDirectory: Hashable, Sendable {
   public let path: String
   public let database: String
-  /// By this node's clock, since 1970.
+  /// The time at which the directory was set aside, by this node's clock, since 1970.
   public let setAsideMilliseconds: Int64
   /// A deletion has begun, so the files are of no use.
   public let isPartlyDeleted: Bool
@@ -16,7 +16,7 @@ public struct RemovedDirectory: Hashable, Sendable {
   /// The beginning of a database's removed directories, which a `timestamp` follows. No database's name has a dot first.
   static func prefix(of database: String) -> String { "\(removedPrefix)\(database)-" }
 
-  /// Nil unless the name is one that this driver gives.
+  /// Returns nil unless the name is one that this driver gives.
   package init?(name: String, in parent: String) {
     guard let prefix = [Self.removedPrefix, Self.deletingPrefix].first(where: name.hasPrefix),
       let dash = name.dropFirst(prefix.count).lastIndex(of: "-"),
@@ -29,7 +29,7 @@ public struct RemovedDirectory: Hashable, Sendable {
     isPartlyDeleted = prefix == Self.deletingPrefix
   }
 
-  /// Sorted by name.
+  /// The removed directories, sorted by name.
   package static func all(in parent: String) throws -> [RemovedDirectory] {
     // A directory that cannot be read must not pass for an empty one.
     guard let stream = opendir(parent) else {
@@ -48,7 +48,7 @@ public struct RemovedDirectory: Hashable, Sendable {
 
   package var isCopy: Bool { CopyMark.read(in: directory.data)?.database == database }
 
-  /// Why it may have commits that no backup has; nil if nothing in it says so.
+  /// Why the directory may have commits that no backup has; nil if nothing in it says so.
   package var doubt: String? {
     guard !isPartlyDeleted else { return nil }
     if !directory.keptCommits.isEmpty { return "it keeps commits that a takeover gave up" }
@@ -65,7 +65,7 @@ public struct RemovedDirectory: Hashable, Sendable {
       ? "its server did not shut down, so its last commits may be in no backup" : nil
   }
 
-  /// Why it cannot be deleted; nil if it can.
+  /// Why the directory cannot be deleted; nil if it can.
   package var obstacle: String? {
     if let target = Self.resolved(path), target != path {
       return "it is a link to \(target); delete both yourself"

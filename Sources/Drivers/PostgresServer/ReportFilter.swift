@@ -38,7 +38,8 @@ package struct ReportFilter: Sendable {
 }
 
 extension DatabaseObservation {
-  /// Equal for two observations that differ only in progress, such as WAL positions.
+  /// The observation without positions, which is equal for two observations that differ only in progress,
+  /// such as WAL positions.
   fileprivate var withoutPositions: DatabaseObservation {
     var copy = self
     copy.backup?.progress = ""

@@ -10,8 +10,8 @@ package struct ServerProcess: Hashable, Sendable {
   var socketDirectory: String
   /// The first of `listen_addresses` that it could bind; empty without one.
   var address: String
-  /// `starting`, `stopping`, `ready`, `standby` (recovering, no connections yet); empty while it comes up.
-  /// This driver adds `converting` for a server that is ready, but only for `pg_upgrade`.
+  /// The status: `starting`, `stopping`, `ready`, `standby` (recovering, no connections yet); empty while it
+  /// comes up. This driver adds `converting` for a server that is ready, but only for `pg_upgrade`.
   package var status: String
 
   /// The postmaster of a data directory; nil if none runs. The pid in the file may have been reused, so the
@@ -58,7 +58,8 @@ package struct ServerProcess: Hashable, Sendable {
     return list.split(separator: " ").compactMap { pid_t($0) }
   }
 
-  /// Judged by the program's name: `postgres`, `initdb`, `pg_basebackup`, `pg_ctl` and so on.
+  /// Whether the process belongs to Postgres, judged by the program's name: `postgres`, `initdb`,
+  /// `pg_basebackup`, `pg_ctl` and so on.
   private static func isPostgres(_ pid: pid_t) -> Bool {
     guard let name = DurableFile.text("/proc/\(pid)/comm") else { return false }
     return ["postgres", "initdb", "pg_", "vacuumdb"].contains { name.hasPrefix($0) }

@@ -4,7 +4,8 @@ package import Cluster
 package struct ServerSettings: Hashable, Sendable {
   package enum Role: Hashable, Sendable {
     case primary(synchronousStandby: String?)
-    /// Without an upstream it receives no WAL, not even after a restart: the state before a promotion.
+    /// Without an upstream the standby receives no WAL, not even after a restart: the state before a
+    /// promotion.
     case standby(upstream: DatabaseAction.Upstream?)
   }
 

@@ -51,7 +51,8 @@ extension Steps {
     try await copy(action, from: upstream, tools)
   }
 
-  /// False for data that is not a stopped former primary's, and if the primary gives no estimate.
+  /// Whether a copy is quicker than a rewind. False for data that is not a stopped former primary's, and if
+  /// the primary gives no estimate.
   private func isCopyQuicker(
     _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async -> Bool {

@@ -110,7 +110,7 @@ extension Steps {
     if let lost { throw PostgresError.damagedPrimary("the catalog's file \(lost) is missing or empty") }
   }
 
-  /// It looks at the files, because a server answers from its buffers long after it has lost one.
+  /// The query looks at the files, because a server answers from its buffers long after it has lost one.
   private static let lostCatalogFile = """
     SELECT pg_relation_filepath(oid) FROM pg_class
     WHERE CASE WHEN oid < 16384 AND relkind IN ('r', 'i') AND relpages > 0 THEN pg_relation_size(oid) = 0 END

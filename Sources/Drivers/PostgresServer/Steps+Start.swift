@@ -9,7 +9,7 @@ extension Steps {
   func initialize(_ action: DatabaseAction, _ tools: Tools) async throws {
     if directory.isEmpty, let seed = action.seed {
       try adoptRestoredData(seed, action, tools)
-      // It may be of another major version.
+      // The data may be of another major version.
       return try await startPrimary(action, synchronousStandby: nil, configuration.tools(for: directory.data))
     } else if directory.isEmpty {
       guard action.systemIdentifier == nil else { throw PostgresError.noData(directory: directory.data) }
@@ -74,7 +74,7 @@ extension Steps {
         throw PostgresError.cannotFollow(
           database: database, reason: "its data here is a former primary's that was not shut down cleanly")
       }
-      // They are needed to connect, and a machine that was removed has none.
+      // The certificates are needed to connect, and a machine that was removed has none.
       try copyCertificates(owner: tools.owner)
       try await examineFormerPrimary(control, end: end, action, upstream)
       spoolWAL(cleanlyStopped: control, owner: tools.owner)
@@ -102,7 +102,8 @@ extension Steps {
     do {
       try examine(control, end: own.replayed, needed: max(own.received, own.replayed), action, upstream)
     } catch PostgresError.cannotFollow(let name, let reason) {
-      // It may have crossed onto the primary's timeline, or got its WAL, while the primary was asked.
+      // The standby may have crossed onto the primary's timeline, or got its WAL, while the primary was
+      // asked.
       guard let again = try? Connection(to: server).receivedAndReplayed(), again == own else { return }
       throw PostgresError.cannotFollow(database: name, reason: reason)
     } catch {

@@ -35,7 +35,7 @@ extension InstanceDirectory {
 
   /// Ends the processes and every request that waits for them, detaches the mount, and deletes this directory.
   func remove() async throws(MountError) {
-    // It fails if nothing is mounted. `rmdir` tells whether that is the reason.
+    // The call fails if nothing is mounted. `rmdir` tells whether that is the reason.
     while tercet_abort_mount(root) == 0 {}
     if let keeper {
       // The keeper leads a process group, which JuiceFS is in.

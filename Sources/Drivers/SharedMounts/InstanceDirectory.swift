@@ -38,7 +38,7 @@ struct InstanceDirectory: Hashable, Sendable {
     var cache: String
   }
 
-  /// Nil if it is missing or incomplete.
+  /// The instance's record, or nil if it is missing or incomplete.
   var record: Record? {
     let lines = KeyedLines(file: path + "/record")
     guard let source = lines["source"], let generation = lines["generation"].flatMap({ UInt64($0) }),
@@ -72,7 +72,7 @@ struct InstanceDirectory: Hashable, Sendable {
   // MARK: The status
 
   struct Status: Hashable, Sendable {
-    /// Never `failed`: see `failure`.
+    /// The condition is never `failed`: see `failure`.
     var condition = MountObservation.Condition.starting
     var message: FailureText = ""
     var usedBytes: Int64?
@@ -94,10 +94,10 @@ struct InstanceDirectory: Hashable, Sendable {
     try lines.write(to: path + "/status")
   }
 
-  /// Needs no space, so a full /run does not make the mount look hung.
+  /// A beat needs no space, so a full /run does not make the mount look hung.
   func beat() { utimensat(AT_FDCWD, path + "/status", nil, 0) }
 
-  /// Changes with each beat. Only the change counts, so the wall clock may jump.
+  /// A number that changes with each beat. Only the change counts, so the wall clock may jump.
   var heartbeat: Int {
     var file = stat()
     guard stat(path + "/status", &file) == 0 else { return 0 }

@@ -7,7 +7,7 @@ struct KeyedLines {
 
   init() {}
 
-  /// Empty if the file cannot be read.
+  /// The lines are empty if the file cannot be read.
   init(file: String) {
     for line in (bytes(ofFile: file) ?? []).split(separator: UInt8(ascii: "\n")) {
       let key = line.prefix { $0 != UInt8(ascii: " ") }

@@ -27,7 +27,7 @@ struct MountInstance {
     keeperEnd = directory.keeper.flatMap { ProcessEnd(of: $0, then: onKeeperEnd) }
   }
 
-  /// Whether tasks or a fill wait for its next change.
+  /// Whether tasks or a fill wait for the instance's next change.
   var isUnsettled: Bool { observation.condition != .ready && observation.condition != .failed }
 
   mutating func refresh() {
@@ -44,8 +44,8 @@ struct MountInstance {
     observation.usedBytes = status.usedBytes
   }
 
-  /// To be called about once a second. Rounds are counted in place of time, because a pause of the whole machine stops
-  /// the keeper too.
+  /// Call this about once a second. Rounds are counted in place of time, because a pause of the whole machine
+  /// stops the keeper too.
   mutating func countRound() {
     guard !isUnmounting, observation.condition != .failed else { return }
     let latest = directory.heartbeat

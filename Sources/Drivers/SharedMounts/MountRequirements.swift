@@ -5,7 +5,7 @@ internal import Support
 
 /// A node needs JuiceFS and the kernel's FUSE for a mount.
 struct MountRequirements: Sendable {
-  /// Nil means `PATH`.
+  /// The search path for programs. Nil means `PATH`.
   var searchPath: String?
   var device = "/dev/fuse"
 

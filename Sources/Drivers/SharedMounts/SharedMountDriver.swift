@@ -21,7 +21,7 @@ public actor SharedMountDriver {
   private let port: Int
   private let requirements: MountRequirements
   private let logger: Logger
-  /// By the instance's name.
+  /// The instances, by name.
   private var instances: [String: MountInstance] = [:]
   /// The sources of the volumes whose keepers are being started.
   private var launching: Set<String> = []
@@ -115,7 +115,7 @@ public actor SharedMountDriver {
   private func watchProgress() async {
     while !Task.isCancelled {
       await untilUnsettled.sleep(for: .seconds(86_400))
-      // It throws only when it is cancelled.
+      // The wait throws only when it is cancelled.
       try? await waitUntil(every: .milliseconds(50)) {
         refresh()
         return !instances.values.contains(where: \.isUnsettled)

@@ -46,7 +46,7 @@ enum Command: LineRequest {
 
 /// An answer of Varnish's command line.
 struct CommandReply: Sendable {
-  /// 200 for success, 201 for success with truncated text, 107 for a challenge.
+  /// The status: 200 for success, 201 for success with truncated text, 107 for a challenge.
   var status: Int
   var text: String
 
@@ -78,7 +78,7 @@ struct CommandReplyDecoder: NIOSingleStepByteToMessageDecoder {
   }
 
   private static let headLength = 13
-  /// Above any `cli_limit` in use. It bounds memory if the peer is not Varnish.
+  /// The limit is above any `cli_limit` in use. It bounds memory if the peer is not Varnish.
   private static let longest = 16 << 20
 
   mutating func decode(buffer: inout ByteBuffer) throws -> CommandReply? {

@@ -19,7 +19,7 @@ package actor HTTPCache {
   /// The requests of one call of `send`, by Varnish's answer.
   private struct Sent {
     var done: [PurgeRequest]
-    /// The addresses of its sites that it refuses while it accepts others.
+    /// The addresses of the sites that the cache refuses while it accepts others.
     var refused: [PurgeRequest]
     /// The addresses in `done` that have purged nothing, because the VCL expects headers.
     var lackingHeaders: [PurgeRequest]
@@ -42,7 +42,7 @@ package actor HTTPCache {
   private let client: HTTPPurgeClient
   private let delays: [Swift.Duration]
   private let logger: Logger
-  /// By host; empty until the first step.
+  /// The probed sites, by host; empty until the first step.
   private var probed: [String: HTTPSite] = [:]
   /// When the sites that refuse purges are asked again.
   private var nextProbe = ContinuousClock.now
@@ -118,7 +118,7 @@ package actor HTTPCache {
   /// HTTP does not show a restart of Varnish. `instance` changes with the settings instead, as a new driver is made then.
   package func observe() async -> CacheObservation {
     guard await client.isReachable() else {
-      // It may come back with another VCL.
+      // The cache may come back with another VCL.
       needsFullProbe = !probed.isEmpty
       return CacheObservation(cache: name, isReachable: false)
     }
@@ -287,7 +287,7 @@ package actor HTTPCache {
     return Sent(done: done, refused: refused, lackingHeaders: lacking)
   }
 
-  /// Nil for a host that is none of the cache's sites.
+  /// The request's site, or nil for a host that is none of the cache's sites.
   private func site(of request: PurgeRequest) -> HTTPSite? {
     probed[sites.isEmpty ? hosts[0] : request.host.lowercased()]
   }

@@ -5,7 +5,8 @@ struct HTTPPurgeClient: Sendable {
   let endpoint: Endpoint
   let group: any EventLoopGroup
 
-  /// Only connects: with Plone's usual VCL each `PURGE` adds a ban, and a `GET` may reach the backend.
+  /// The probe only connects: with Plone's usual VCL each `PURGE` adds a ban, and a `GET` may reach the
+  /// backend.
   func isReachable() async -> Bool {
     guard let line = try? await connect() else { return false }
     await line.close()

@@ -5,7 +5,7 @@ import Cluster
 struct HTTPSite: Sendable {
   enum Acceptance: Equatable {
     case always
-    /// It answers 400 to a purge without the headers that it expects, as Magento's VCL does.
+    /// The site answers 400 to a purge without the headers that it expects, as Magento's VCL does.
     case withHeaders
     case refused(status: Int)
   }
@@ -51,7 +51,7 @@ struct HTTPSite: Sendable {
     return SiteAnswer.isPurged(tagged.status) && tagged != bare
   }
 
-  /// Nil if the VCL accepts purges.
+  /// The refusal, or nil if the VCL accepts purges.
   func refusal(at endpoint: Endpoint) -> VarnishError? {
     guard case .refused(let status) = acceptance else { return nil }
     return .rulesRefusePurges(endpoint, site: host, status: status)

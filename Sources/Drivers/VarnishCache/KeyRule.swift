@@ -2,9 +2,9 @@ import Cluster
 
 /// A rule with which a site's own VCL may purge by key.
 enum KeyRule: Hashable, Sendable {
-  /// It reads one of `PurgeHeaders.keyNames`.
+  /// The rule reads one of `PurgeHeaders.keyNames`.
   case header(String)
-  /// It takes the key from the path, as the rule of collective.purgebyid does.
+  /// The rule takes the key from the path, as the rule of collective.purgebyid does.
   case purgeByID
 
   static let soft = KeyRule.header("xkey-softpurge")

@@ -11,7 +11,7 @@ struct PurgeProof {
     case literalOnly
     /// A quick purge removes the page for every scheme.
     case quick
-    /// Only a thorough purge removes it, or the site caches no page of the probe.
+    /// Only a thorough purge removes the page, or the site caches no page of the probe.
     case thorough
     /// The page at this address was still cached after a thorough purge.
     case pageStays(String)

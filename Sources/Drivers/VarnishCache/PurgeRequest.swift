@@ -4,15 +4,16 @@ import Cluster
 struct PurgeRequest: Hashable, Sendable {
   /// How the purge meets the site's `vcl_recv`; the values of `X-Tercet-As` in `tercet.vcl`.
   enum Role: String {
-    /// It skips the site's rules. Without `tercet.vcl` it is an ordinary `PURGE`.
+    /// The request skips the site's rules. Without `tercet.vcl` it is an ordinary `PURGE`.
     case literal
-    /// It removes the page that a visitor with these headers would get.
+    /// The request removes the page that a visitor with these headers would get.
     case visitor
-    /// Like a visitor by HTTPS, but the answer is `rewritten` unless the address is looked up as it is written.
+    /// The request acts like a visitor by HTTPS, but the answer is `rewritten` unless the address is looked
+    /// up as it is written.
     case unchanged
     /// The site's own `PURGE` rule gets it.
     case purge
-    /// It purges nothing, and asks what the site's rules make of the address.
+    /// The request purges nothing, and asks what the site's rules make of the address.
     case locate
   }
 
@@ -96,7 +97,7 @@ struct PurgeRequest: Hashable, Sendable {
 }
 
 extension ForwardedPurge {
-  /// One for each of its hosts; none if no request can carry it.
+  /// One request for each of the purge's hosts; none if no request can carry the purge.
   func requests(sites: [String]) -> [PurgeRequest] {
     guard isAddress(path), headerDiagnostic == nil else { return [] }
     return (host.map { [$0] } ?? sites).filter(isPrintable).map {
@@ -106,7 +107,7 @@ extension ForwardedPurge {
 }
 
 extension [PurgeRequest] {
-  /// In the order of their first occurrence.
+  /// The requests, in the order of their first occurrence.
   var withoutRepeats: [PurgeRequest] {
     var known = Set<PurgeRequest>()
     return filter { known.insert($0).inserted }

@@ -38,13 +38,13 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
     package var description: String { "it does not answer a PURGE as Varnish does" }
   }
 
-  /// Above any `http_resp_size` in use. It bounds memory if the peer is not Varnish.
+  /// The limit is above any `http_resp_size` in use. It bounds memory if the peer is not Varnish.
   private static let longestHead = 128 << 10
 
   /// The unread bytes of the previous response's body.
   private var rest = 0
 
-  /// In place of a status when Varnish itself did not answer.
+  /// The value in place of a status when Varnish itself did not answer.
   static let notFromVarnish = 0
   private let checksSender: Bool
   /// The beginning of a line to keep, such as a header's name and colon, and the rest of that line in the last response.
@@ -131,7 +131,7 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
     return nil
   }
 
-  /// Ignores case.
+  /// The comparison ignores case.
   private static func starts(_ line: ByteBufferView, with name: StaticString) -> Bool {
     guard line.count >= name.utf8CodeUnitCount else { return false }
     return name.withUTF8Buffer { name in

@@ -2,7 +2,7 @@ import Cluster
 
 /// The results of probing the active VCL of a Varnish.
 struct KnownRules {
-  /// Changes with the active VCL; nil until it is read.
+  /// The identity changes with the active VCL; nil until it is read.
   var identity: String?
   /// The active VCL, and those that it can switch to by a label.
   var names: [String] = []
@@ -10,7 +10,7 @@ struct KnownRules {
   var hashesVisitors: Bool?
   /// Whether the pages that an earlier VCL has cached without `tercet.vcl` are banned.
   var hasBannedNameless = false
-  /// By the host in lower case.
+  /// The verdicts, by the host in lower case.
   var verdicts: [String: PurgeProof.Verdict] = [:]
   /// Why the last proof could not be made, and when to try again.
   var failure: (reason: String, retry: ContinuousClock.Instant)?

@@ -59,7 +59,7 @@ public actor VarnishCache {
   let logger: Logger
   private var commandLine: CommandLine?
   private var purges: PurgeLine?
-  /// For purges that are answered only once their page is not being fetched.
+  /// The connection for purges that are answered only once their page is not being fetched.
   var purgesAtOnce: PurgeLine?
   let secondPass: SecondPass
   var rules = KnownRules()
@@ -226,7 +226,7 @@ public actor VarnishCache {
 
   /// The last log step up to which all purges and their repeats are done.
   private func settledThrough() async -> Index {
-    // Read first, so that a step carried out meanwhile counts only next time.
+    // This is read first, so that a step carried out meanwhile counts only next time.
     let carried = carriedThrough
     let places = [
       await secondPass.settledThrough, await repetition.settledThrough, await lastRepetition.settledThrough,
@@ -314,7 +314,8 @@ extension VarnishCache {
     return try await line.send(commands)
   }
 
-  /// The same for purges. Varnish closes this connection after a few idle seconds (`timeout_idle`).
+  /// Sends purges as `send` does commands. Varnish closes this connection after a few idle seconds
+  /// (`timeout_idle`).
   private func send(_ requests: [PurgeText]) async throws(VarnishError) -> [Int] {
     if let line = purges, line.isActive {
       do { return try await line.send(requests) } catch .connectionLost { await line.close() }

@@ -72,7 +72,7 @@ struct Work {
     forwarded = (forwarded + other.forwarded).withoutRepeats
   }
 
-  /// Whether it flushes the whole cache.
+  /// Whether the work flushes the whole cache.
   var isFlush: Bool { bans.contains(Ban(expression: .everything)) }
 
   /// The longest path that fits in Varnish's request line.
@@ -109,7 +109,7 @@ struct Work {
 }
 
 extension [String] {
-  /// Adds the missing ones, comparing bytes: two Unicode forms of one word are different tags.
+  /// Adds the missing tags, comparing bytes: two Unicode forms of one word are different tags.
   fileprivate mutating func add(_ others: [String]) {
     var known = Set(map { [UInt8]($0.utf8) })
     self += others.filter { known.insert([UInt8]($0.utf8)).inserted }

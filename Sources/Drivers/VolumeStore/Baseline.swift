@@ -38,7 +38,7 @@ struct Baseline: Sendable {
 
   private let root: String
   private let hidesMappedWrites: Bool
-  /// Both are sorted. A `Set` would take three times the memory.
+  /// Both arrays are sorted. A `Set` would take three times the memory.
   private var places: [Int] = []
   private var stamps: [Int] = []
   /// The recently changed files, by place.

@@ -14,7 +14,7 @@ struct ConsistentPass {
     case outdated
     /// The scratch directory has a consistent state.
     case copied(FrozenPart)
-    /// With the reason.
+    /// The pass is unproven, with the reason.
     case unproven(String)
   }
 
@@ -35,7 +35,7 @@ struct ConsistentPass {
   private let workspace: Workspace
   private let baseline: Result<Baseline, VolumeError>
 
-  /// Call it before the `LivePass` begins, which synchronizes the volume.
+  /// Call this before the `LivePass` begins, which synchronizes the volume.
   init(beginningIn volume: DataDirectory, _ storage: Mount, _ workspace: Workspace) async throws {
     self.volume = volume
     self.storage = storage

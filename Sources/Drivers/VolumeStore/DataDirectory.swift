@@ -69,7 +69,7 @@ struct DataDirectory: Sendable {
     throw VolumeError("the directory \(parent) does not exist on this node; create it, or mount its disk")
   }
 
-  /// Such a directory holds more than one service's data.
+  /// Whether the directory is one of the system's, which holds more than one service's data.
   private var isOfSystem: Bool {
     let parts = path.split(separator: "/")
     let withAllBelow = [
@@ -92,7 +92,7 @@ struct DataDirectory: Sendable {
       ? nil : "a file system is mounted at or in \(path); use a directory inside a file system"
   }
 
-  /// Those at the directory or in it.
+  /// The mount points at the directory or in it.
   var mountPoints: [String] {
     let mounts =
       FileHandle(forReadingAtPath: "/proc/self/mountinfo").flatMap { try? $0.readToEnd() } ?? Data()
@@ -116,7 +116,8 @@ struct DataDirectory: Sendable {
   enum Mark: Equatable {
     /// The directory was created after the last backup or restore.
     case missing
-    /// With the start of the newest pass that has read this data, in milliseconds; 0 before the first.
+    /// A history's mark, with the start of the newest pass that has read this data, in milliseconds; 0 before
+    /// the first.
     case history(String, copied: Int64)
     /// The file system keeps no attributes.
     case unknown
@@ -132,7 +133,7 @@ struct DataDirectory: Sendable {
     return .history(String(history), copied: Int64(text.dropFirst(history.count + 1)) ?? 0)
   }
 
-  /// Durable when it returns.
+  /// The mark is durable when it returns.
   static func mark(_ directory: String, as history: String, copied: Int64 = 0) throws {
     let result = tercet_set_attribute(directory, markName, "\(history)/\(copied)")
     guard result == 0 || errno != ENOTSUP else { return }
@@ -149,7 +150,7 @@ struct DataDirectory: Sendable {
 
   // MARK: Changing roles
 
-  /// Call it after the incoming data was synchronized.
+  /// Call this after the incoming data was synchronized.
   func stage() throws { try move(incoming, to: staged) }
 
   /// Makes the staged data the volume's. It can be repeated, and changes nothing if it throws.
@@ -203,7 +204,7 @@ struct DataDirectory: Sendable {
     try require(chmod(path, mode & 0o7777), "set the mode of \(path)")
   }
 
-  /// Durable when it returns.
+  /// The move is durable when it returns.
   func move(_ old: String, to new: String) throws {
     try require(rename(old, new), "rename \(old) to \(new)")
     try Self.synchronize(parent)

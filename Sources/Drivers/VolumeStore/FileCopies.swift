@@ -5,13 +5,13 @@ internal import Foundation
 /// an original's hard links stay, and a rename copies nothing. Its methods block.
 final class FileCopies {
   private struct Copy {
-    /// That of the original before it was read; nil while the copy is incomplete.
+    /// The stamp of the original before it was read; nil while the copy is incomplete.
     var stamp: Int?
     /// Every later write changes the stamp.
     var isSettled = false
     /// The length at the last comparison of the whole file.
     var comparedBytes = 0
-    /// Only the bytes after `comparedBytes` were compared since.
+    /// Whether only the bytes after `comparedBytes` were compared since.
     var isStartAssumed = false
   }
 

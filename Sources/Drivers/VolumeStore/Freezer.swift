@@ -54,7 +54,7 @@ package struct Freezer: Sendable {
   /// The directories of the cgroups to freeze: the new ones, and those that the containers have created themselves.
   let groups: [String]
 
-  /// It blocks.
+  /// The initializer blocks.
   ///
   /// - Parameter containers: the directories of the containers' cgroups, in the hierarchy that has the freezer.
   package init(containers: [String], token: String) {
@@ -70,8 +70,8 @@ package struct Freezer: Sendable {
 
   private init(groups: [String]) { self.groups = groups }
 
-  /// It lacks the mark of the driver's other programs, which the next tercetd kills. It keeps tercetd's protection against
-  /// the OOM killer.
+  /// The shell lacks the mark of the driver's other programs, which the next tercetd kills. It keeps
+  /// tercetd's protection against the OOM killer.
   private func shell(limit: Swift.Duration) -> Program {
     let microseconds = "\(Int(limit / .microseconds(1)))"
     var program = Program(
@@ -120,7 +120,7 @@ package struct Freezer: Sendable {
 
   // MARK: If tercetd and the shell are both killed
 
-  /// Like `whileFrozen`, and leaves a note for `thawOrphans` meanwhile.
+  /// Works like `whileFrozen`, and leaves a note for `thawOrphans` meanwhile.
   func whileFrozen<Value>(
     atMost limit: Swift.Duration, notedIn workspace: Workspace,
     _ body: (ContinuousClock.Instant) async throws -> Value

@@ -9,7 +9,7 @@ final class Interruption: Sendable {
 
   private init(deadline: ContinuousClock.Instant?) { self.deadline = deadline }
 
-  /// Like `blocking`, for work that calls `check` often.
+  /// Works like `blocking`, for work that calls `check` often.
   static func run<Value: Sendable>(
     until deadline: ContinuousClock.Instant? = nil, _ body: @escaping @Sendable (Interruption) throws -> Value
   ) async throws -> Value {

@@ -12,7 +12,7 @@ struct LivePass: Sendable {
   struct Findings: Sendable {
     /// Why the snapshot may lack files that existed all the time; nil if it does not.
     var gap: String?
-    /// For `GrownFiles`; nil if they are unknown.
+    /// The large changed files, for `GrownFiles`; nil if they are unknown.
     var largeChangedFiles: [String]? = []
     /// Every file that differs from the snapshot, now or later, also has other times.
     var canBeParent = true

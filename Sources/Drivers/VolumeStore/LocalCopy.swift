@@ -10,7 +10,7 @@ internal import Foundation
 /// Its methods block. Only one task uses it, which awaits each call.
 final class LocalCopy: @unchecked Sendable {
   struct Scan: Sendable {
-    /// It also searches the directories in which nothing has changed so far.
+    /// Whether the scan also searches the directories in which nothing has changed so far.
     var isDeep: Bool
     var isFrozen = false
   }

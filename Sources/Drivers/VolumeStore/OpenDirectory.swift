@@ -21,7 +21,8 @@ final class OpenDirectory {
   private static let mostLevels = 256
 
   let descriptor: Int32
-  /// Such as `/filestorage`, with replacements for bytes that are not UTF-8; empty for the root.
+  /// The directory's path, such as `/filestorage`, with replacements for bytes that are not UTF-8; empty for
+  /// the root.
   let path: String
   private let stream: OpaquePointer
   private let root: String
@@ -61,7 +62,7 @@ final class OpenDirectory {
     throw systemError("read \(root)\(path.prefix(200))")
   }
 
-  /// Nil if it has vanished, or is not a directory.
+  /// The subdirectory, or nil if it has vanished, or is not a directory.
   func child(_ name: UnsafePointer<CChar>) throws -> OpenDirectory? {
     guard level + 1 < Self.mostLevels else {
       throw VolumeError("\(root) has more than \(Self.mostLevels) levels of directories")
@@ -73,7 +74,7 @@ final class OpenDirectory {
     return OpenDirectory(stream, root: root, path: path(of: name), level: level + 1)
   }
 
-  /// Nil if it has vanished. The name `.` gives the directory itself.
+  /// The entry, or nil if it has vanished. The name `.` gives the directory itself.
   func entry(_ name: UnsafePointer<CChar>) throws -> Entry? {
     var status = stat()
     guard fstatat(descriptor, name, &status, AT_SYMLINK_NOFOLLOW) == 0 else {
@@ -96,7 +97,7 @@ final class OpenDirectory {
     return true
   }
 
-  /// Like `allNames`, for the entries that a snapshot can hold: restic leaves out sockets.
+  /// Works like `allNames`, for the entries that a snapshot can hold: restic leaves out sockets.
   @discardableResult
   func allEntries(until interruption: Interruption, satisfy visit: (Entry) throws -> Bool) throws -> Bool {
     try allNames { name in
@@ -108,7 +109,7 @@ final class OpenDirectory {
 }
 
 extension timespec {
-  /// Since 1970.
+  /// The time, in seconds since 1970.
   var seconds: Double { Double(tv_sec) + Double(tv_nsec) / 1e9 }
 
   /// How far the kernel's clock may have advanced while files still get this time. Some file systems store whole seconds.

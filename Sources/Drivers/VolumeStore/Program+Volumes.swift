@@ -26,12 +26,13 @@ extension Program {
     return found
   }
 
-  /// Runs it in a directory that containers write to. In its own mount namespace the directory is read-only and no
-  /// link there is followed: a container that swapped a directory for a link could otherwise have the host's files
-  /// copied.
+  /// Runs the program in a directory that containers write to. In its own mount namespace the directory is
+  /// read-only and no link there is followed: a container that swapped a directory for a link could otherwise
+  /// have the host's files copied.
   func reading(_ directory: String) -> Program { mounting(directory, "ro,nosymfollow") }
 
-  /// Runs it in a directory that it fills with a container's files, whose links and devices it must not write through.
+  /// Runs the program in a directory that it fills with a container's files, whose links and devices it must
+  /// not write through.
   func filling(_ directory: String) -> Program { mounting(directory, "rw,nosymfollow,nodev") }
 
   private func mounting(_ directory: String, _ options: String) -> Program {
@@ -42,7 +43,7 @@ extension Program {
     return program
   }
 
-  /// Returns its output, and throws unless it succeeds.
+  /// Returns the program's output, and throws unless it succeeds.
   @discardableResult
   func output(toDo what: String) async throws -> [UInt8] {
     let ending = try await stream()
@@ -52,7 +53,7 @@ extension Program {
 
   /// The bytes that a process has read and written so far, on disks and networks alike.
   static func traffic(of process: pid_t) -> (read: UInt64, written: UInt64)? {
-    // It begins with `rchar` and `wchar`.
+    // The file begins with `rchar` and `wchar`.
     let counts = contents(of: "/proc/\(process)/io").split { !$0.isNumber }.compactMap { UInt64($0) }
     return counts.count >= 2 ? (counts[0], counts[1]) : nil
   }

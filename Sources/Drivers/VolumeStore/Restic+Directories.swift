@@ -7,7 +7,7 @@ extension Restic {
   /// A line of `restic ls --json`.
   private struct Node: Decodable { let path: String }
 
-  /// Those of the directories, such as `/uploads/2027`, that a snapshot lacks.
+  /// The directories among `paths`, such as `/uploads/2027`, that a snapshot lacks.
   func absentDirectories(among paths: [String], in snapshot: String) async throws -> Set<String> {
     guard !paths.isEmpty else { return [] }
     let absent = Mutex(Set(paths))

@@ -10,7 +10,7 @@ internal import struct Timing.DurationText
 /// exit codes nor JSON for its errors.
 struct Restic: Sendable {
   let settings: BackupSettings
-  /// From 1. See `BackupDestination`.
+  /// The repository's number, from 1. See `BackupDestination`.
   private(set) var number = 1
   private var cache: String?
   private let firstPlace: String
@@ -20,7 +20,7 @@ struct Restic: Sendable {
 
   /// restic encrypts every repository, so one without a `passphrase` gets this.
   static let defaultPassphrase = "tercet"
-  /// Each adds half a second to a listing.
+  /// Each repository adds half a second to a listing.
   static let mostRepositories = 8
 
   /// - Parameter root: the driver's directory.
@@ -58,12 +58,12 @@ struct Restic: Sendable {
     template = program
   }
 
-  /// Its path beneath the `repository`. No database can have this name.
+  /// A volume's path beneath the `repository`. No database can have this name.
   static func place(of name: String) -> String {
     name == ClusterBackup.name ? "/\(name)" : "/_volumes/\(name)"
   }
 
-  /// For messages.
+  /// The repository's place, for messages.
   var place: String { firstPlace + subdirectory }
   private var subdirectory: String { number == 1 ? "" : "/\(number)" }
 
@@ -135,11 +135,12 @@ struct Restic: Sendable {
 
   // MARK: Reading
 
-  /// Of all the volume's repositories; nil if it has none yet. It writes nothing, not even a lock.
+  /// The catalog of all the volume's repositories; nil if it has none yet. It writes nothing, not even a
+  /// lock.
   func catalog(within limit: Duration = .seconds(60)) async throws -> VolumeCatalog? {
     let silence = VolumeError("\(settings.location) does not answer; check that this node reaches it")
     return try await withDeadline(limit, throwing: silence) {
-      // It is never created, so that a missing mount does not fill the root disk.
+      // The directory is never created, so that a missing mount does not fill the root disk.
       if settings.bucket == nil,
         try await Program(["test", "-d", settings.repository], owner: root).stream().code != 0
       {
@@ -250,7 +251,7 @@ struct Restic: Sendable {
     @Sendable func errorLine(_ line: String) throws {
       trace.take(line)
       try checkRoom(line)
-      // These leave the exit code at 0.
+      // These errors leave the exit code at 0.
       if line.hasPrefix("unable to modify")
         || line.hasPrefix("unable to remove") && line.hasSuffix("repository")
       {

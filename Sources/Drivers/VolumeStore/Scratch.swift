@@ -27,7 +27,7 @@ struct Scratch: Sendable {
     try await blocking { try RootAttributes(of: neighbour.parent).create(path) }
   }
 
-  /// It blocks.
+  /// The check blocks.
   func requireRoom() throws {
     guard neighbour.freeBytes < DataDirectory.reserveBytes else { return }
     throw VolumeError("the disk of \(neighbour.parent) has no room for a copy of the changed files")

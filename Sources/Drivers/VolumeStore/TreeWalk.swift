@@ -1,16 +1,16 @@
 /// Visits every entry below a directory that containers may be changing. It follows no link. `find` cannot do this,
 /// because it knows no birth times.
 enum TreeWalk {
-  /// Valid only during its visit.
+  /// An entry is valid only during its visit.
   struct Entry {
     fileprivate let parent: OpenDirectory
     let directoryInode: UInt64
     let name: UnsafePointer<CChar>
     let status: EntryStatus
 
-    /// The descriptor of its directory.
+    /// The descriptor of the entry's directory.
     var directory: Int32 { parent.descriptor }
-    /// Such as `/filestorage/Data.fs`, with replacements for bytes that are not UTF-8.
+    /// The entry's path, such as `/filestorage/Data.fs`, with replacements for bytes that are not UTF-8.
     var path: String { parent.path(of: name) }
   }
 

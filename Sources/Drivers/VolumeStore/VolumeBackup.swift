@@ -26,10 +26,10 @@ struct VolumeBackup: Sendable {
     var fileStorages = ""
     /// The snapshot that `files` completes, if that is a `FrozenPart`.
     var base = ""
-    /// Nil if the volume's keys are responsible for consistency.
+    /// The verdict on consistency, or nil if the volume's keys are responsible for consistency.
     var verdict: ConsistentPass.Verdict?
     var freezes: [Swift.Duration] = []
-    /// `Restic.number`.
+    /// The repository's `Restic.number`.
     var repository = 1
     var findings = LivePass.Findings()
     var warnings: [String] = []
@@ -200,7 +200,7 @@ struct VolumeBackup: Sendable {
     guard let service = job.service else {
       throw VolumeError("the stack has no service for the backup's commands")
     }
-    // That of an earlier attempt.
+    // This runs the command of an earlier attempt.
     try await workspace.runOwedCommand()
     if !procedure.after.isEmpty {
       try await workspace.owe(after: procedure.after, in: service, within: procedure.limit)
@@ -378,8 +378,9 @@ struct VolumeBackup: Sendable {
     return copy
   }
 
-  /// Such as `./filestorage/Data.fs`; none without the profile. A blob is written before its transaction, so blobs that
-  /// are copied after the FileStorage are complete. ZODB cuts off the unfinished transaction at its end.
+  /// The FileStorage files, such as `./filestorage/Data.fs`; none without the profile. A blob is written
+  /// before its transaction, so blobs that are copied after the FileStorage are complete. ZODB cuts off the
+  /// unfinished transaction at its end.
   private func fileStorages(in path: String) async throws -> [(name: String, inode: UInt64)] {
     guard procedure.profile == .zodb else { return [] }
     let test = [
@@ -502,7 +503,7 @@ struct VolumeBackup: Sendable {
     return daily.suffix(job.run.specification.backup?.retention ?? 1) + unproven.suffix(1)
   }
 
-  /// It also deletes the passes that did not become backups.
+  /// Expiry also deletes the passes that did not become backups.
   private func expire(
     _ expiry: BackupExpiry, keeping exempt: [VolumeCatalog.Backup], in catalog: VolumeCatalog
   ) async throws {

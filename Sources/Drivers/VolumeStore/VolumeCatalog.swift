@@ -23,7 +23,7 @@ public struct VolumeCatalog: Sendable {
   struct Snapshot: Decodable, Sendable {
     let id: String
     let tags: [String]?
-    /// `Restic.number`.
+    /// The repository's `Restic.number`.
     var repository = 1
 
     private enum CodingKeys: CodingKey { case id, tags }
@@ -44,7 +44,7 @@ public struct VolumeCatalog: Sendable {
     public var startedMilliseconds: Int64
     public var endedMilliseconds: Int64
     public var bytes: UInt64
-    /// Before compression.
+    /// The added bytes, before compression.
     public var addedBytes: UInt64
     public var hasPassedDrill = false
     /// Files were rewritten during the pass, and no consistent copy could be made. Its run has failed.
@@ -57,7 +57,7 @@ public struct VolumeCatalog: Sendable {
   }
 
   var snapshots: [Snapshot] = []
-  /// Oldest first.
+  /// The backups, oldest first.
   var backups: [Backup] = []
 
   /// The number of the repository that is written to. The earlier ones are damaged.
@@ -67,7 +67,7 @@ public struct VolumeCatalog: Sendable {
 
   init() {}
 
-  /// Such as `20260105-020000`, in UTC.
+  /// A label such as `20260105-020000`, in UTC.
   static func label(at milliseconds: Int64) -> String {
     let digits = utcText(milliseconds: milliseconds).filter(\.isNumber)
     return "\(digits.prefix(8))-\(digits.dropFirst(8).prefix(6))"

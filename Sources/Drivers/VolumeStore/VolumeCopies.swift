@@ -102,7 +102,7 @@ public struct VolumeCopies: Sendable {
       && parts[1].count == 8 && parts[1].allSatisfy { "0123456789abcdef".contains($0) }
   }
 
-  /// It reads no further than the first entry after `.` and `..`.
+  /// The check reads no further than the first entry after `.` and `..`.
   private static func isEmpty(_ path: String) -> Bool {
     guard let directory = opendir(path) else { return false }
     defer { closedir(directory) }
@@ -151,6 +151,6 @@ public struct VolumeCopies: Sendable {
     return UInt64(String(decoding: ending.output, as: UTF8.self).prefix(while: \.isNumber))
   }
 
-  /// No driver owns it: it does no harm if it outlives the daemon.
+  /// No driver owns the program: it does no harm if it outlives the daemon.
   private static func program(_ command: String...) -> Program { Program(command, owner: "none") }
 }

@@ -14,7 +14,7 @@ public actor VolumeDriver {
     let step: VolumeStep
     let task: Task<Void, Never>
     var report: VolumeStepReport
-    /// Tells a step from an earlier one with the same ID.
+    /// The serial number tells a step from an earlier one with the same ID.
     let serial: Int
   }
 
@@ -26,7 +26,7 @@ public actor VolumeDriver {
   private var exportSource: (any ExportSource)?
   private var databaseDisks: DatabaseDisk.Lookup?
   private var plan: VolumePlan?
-  /// By ID.
+  /// The running steps, by ID.
   private var running: [String: Running] = [:]
   private var serials = 0
   /// The last work that was queued on each storage.
@@ -95,7 +95,7 @@ public actor VolumeDriver {
     await waiting.sleep(for: .seconds(2))
   }
 
-  /// Returns at once.
+  /// Applies the plan and returns at once.
   public func apply(_ new: VolumePlan) {
     if plan == nil { Program.killOrphans(of: directory) }
     if plan?.watched != new.watched { surveyPause.end() }
@@ -247,7 +247,7 @@ public actor VolumeDriver {
     return BackupOutcome(.succeeded, "")
   }
 
-  /// Those of earlier processes too.
+  /// All workspaces, including those of earlier processes.
   private func workspaces() async -> [Workspace] {
     let names = try? await blocking { [directory] in
       try FileManager.default.contentsOfDirectory(atPath: directory + "/work")
@@ -307,7 +307,7 @@ public actor VolumeDriver {
     }
   }
 
-  /// In restic's own words.
+  /// The version, in restic's own words.
   public nonisolated func resticVersion() async throws -> String {
     let program = Program([try Program.installed("restic"), "version"], owner: directory)
     return String(decoding: try await program.output(toDo: "run restic"), as: UTF8.self)

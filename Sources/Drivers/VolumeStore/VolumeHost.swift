@@ -35,7 +35,7 @@ public struct VolumeWriter: Sendable {
 
 /// One rsync session of a move.
 public struct VolumeTransfer: Hashable, Sendable {
-  /// `VolumeMove.token`.
+  /// The value of `VolumeMove.token`.
   public var token: String
   /// The volume's name or the host path.
   public var source: String

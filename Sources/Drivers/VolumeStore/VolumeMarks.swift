@@ -49,7 +49,8 @@ struct VolumeMarks: Sendable {
     }
   }
 
-  /// Durable when it returns. It blocks, and leaves alone a directory that is missing or cannot have a mark.
+  /// The mark is durable when it returns. It blocks, and leaves alone a directory that is missing or cannot
+  /// have a mark.
   static func write(_ proof: VolumeProof, at directory: String) throws {
     guard try ![.absent, .unmarkable].contains(read(proof, at: directory)) else { return }
     try require(tercet_set_attribute(directory, attribute(of: proof), "\(proof.epoch)"), "mark \(directory)")

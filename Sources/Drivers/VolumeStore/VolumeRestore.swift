@@ -143,7 +143,7 @@ struct VolumeRestore: Sendable {
     }
   }
 
-  /// Returns warnings.
+  /// Builds the restored directory, and returns warnings.
   private func build(_ backup: VolumeCatalog.Backup, of catalog: VolumeCatalog, in directory: DataDirectory)
     async throws -> [String]
   {

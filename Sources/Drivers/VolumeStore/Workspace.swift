@@ -27,7 +27,7 @@ struct Workspace: Sendable {
     }
   }
 
-  /// Nil removes the note.
+  /// Writes a note; nil removes it.
   func write(_ lines: [String]?, to name: String) async throws {
     let file = "\(path)/\(name)"
     guard let lines else { return try await blocking { _ = unlink(file) } }
@@ -110,7 +110,7 @@ struct Workspace: Sendable {
     }
   }
 
-  /// Also finds the containers that Tercet did not start.
+  /// The wait also finds the containers that Tercet did not start.
   func waitUntilUnused(_ storage: Mount, _ directory: DataDirectory, writing: Bool) async throws {
     var users: [String] = []
     _ = try await waitUntil(every: .milliseconds(100), within: .seconds(20)) {

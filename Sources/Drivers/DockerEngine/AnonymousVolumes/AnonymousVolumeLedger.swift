@@ -15,7 +15,7 @@ actor AnonymousVolumeLedger {
     /// Docker's ID of the container that has the volume, or had it last.
     var container: String
     var directory: String
-    /// Nil once the volume counts as written.
+    /// The copy of the image's files, or nil once the volume counts as written.
     var imageCopy: ImageCopy?
   }
 
@@ -31,7 +31,7 @@ actor AnonymousVolumeLedger {
   private let file: String?
   private let logger: Logger
   private(set) var volumes: [AnonymousVolume] = []
-  /// By the volume's name.
+  /// The volumes' storage, by the volume's name.
   private(set) var storage: [String: Storage] = [:]
   private var nextReading: [String: ContinuousClock.Instant] = [:]
   /// How the containers ended that this process is removing. The watch may see first that one is gone.

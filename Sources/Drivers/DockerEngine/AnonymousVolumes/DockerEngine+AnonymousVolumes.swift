@@ -116,7 +116,7 @@ extension DockerEngine {
     }
   }
 
-  /// Nil if there is no such volume.
+  /// The stored volume, or nil if there is no such volume.
   private func storedVolume(_ name: String) async throws -> StoredVolume? {
     let answer = try await client.send(
       EngineRequest(.get, "/volumes/\(percentEncoded(name))", what: "inspect the volume \(name)"))
@@ -124,7 +124,7 @@ extension DockerEngine {
   }
 }
 
-/// `GET /volumes/{name}`
+/// The answer to `GET /volumes/{name}`.
 private struct StoredVolume: Decodable {
   let driver: String
   let options: [String: String]?
@@ -139,10 +139,10 @@ private struct StoredVolume: Decodable {
 }
 
 extension ContainerDetails {
-  /// Nil if it has never started.
+  /// The time of the start, or nil if the container has never started.
   fileprivate var startedNanoseconds: Int64? { Timestamp.nanoseconds(state.startedAt) }
 
-  /// Nil if the container's times are unknown.
+  /// The copy of the image's files, or nil if the container's times are unknown.
   fileprivate func imageCopy(at target: String) -> ImageCopy? {
     guard let created = Timestamp.nanoseconds(created),
       startedNanoseconds != nil || state.status == "created"

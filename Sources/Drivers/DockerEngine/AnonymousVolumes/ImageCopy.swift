@@ -6,7 +6,7 @@ internal import Glibc
 /// set a change time, so every later write leaves one outside that window. This needs no record from before the start,
 /// and so also works for the containers of earlier releases.
 struct ImageCopy: Codable, Hashable, Sendable {
-  /// In nanoseconds since 1970.
+  /// The time of the container's creation, in nanoseconds since 1970.
   var containerCreated: Int64
   /// The container's first start; nil until that is known.
   var containerStarted: Int64?

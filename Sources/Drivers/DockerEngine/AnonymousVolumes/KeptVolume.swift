@@ -5,18 +5,18 @@ package struct KeptVolume: Hashable, Sendable {
   let volume: AnonymousVolume
   /// The directory on the host.
   package let directory: String
-  /// When its container was removed, in milliseconds since 1970.
+  /// When the volume's container was removed, in milliseconds since 1970.
   package let keptMilliseconds: Int64
 
-  /// Docker's name.
+  /// Docker's name for the volume.
   package var name: String { volume.name }
   package var service: ServiceName { volume.service }
   package var slot: Int { volume.slot }
   /// The path in the container.
   package var target: String { volume.target }
 
-  /// Whether it is its slot's current data, with which the slot's next task on this node would continue. That holds
-  /// between two tasks, and while the service is scaled down.
+  /// Whether the volume is its slot's current data, with which the slot's next task on this node would
+  /// continue. That holds between two tasks, and while the service is scaled down.
   package func isCurrent(in state: State, on node: String) -> Bool {
     guard let service = state.services[volume.service] else { return false }
     return service.passesOnVolumes && service.isCurrent(volume, on: node)

@@ -10,7 +10,7 @@ struct ProgressWatch {
 
   var stall: Duration? { meter.stall }
 
-  /// Nil if the container's sockets cannot be seen.
+  /// Returns nil if the container's sockets cannot be seen.
   init?(_ process: ContainerProcess) {
     guard let monitor = SocketMonitor(process), let first = monitor.sample() else { return nil }
     self.monitor = monitor

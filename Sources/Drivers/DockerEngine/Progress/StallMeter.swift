@@ -39,8 +39,8 @@ struct StallMeter: Sendable {
   /// A heartbeat or a batch of metrics is not sent in this many samples in a row.
   private static let steadySamples = 3
 
-  /// Nil until the program has had a TCP socket to the outside. One that uses only UDP or Unix sockets, or only computes,
-  /// cannot show its progress here.
+  /// The length of the stall, or nil until the program has had a TCP socket to the outside. One that uses
+  /// only UDP or Unix sockets, or only computes, cannot show its progress here.
   var stall: Duration? { usesTCP ? sinceProgress : nil }
 
   private var sinceProgress = Duration.zero

@@ -14,13 +14,13 @@ struct TCPSocket: Hashable, Sendable {
     case listening = 10
   }
 
-  /// The kernel never gives it to another socket.
+  /// The kernel never gives this cookie to another socket.
   var cookie: UInt64
   var state: State
   var localAddress: IPAddress
   var localPort: Int
   var remoteAddress: IPAddress
-  /// Payload, without retransmissions.
+  /// The sent payload, without retransmissions.
   var sentBytes: UInt64 = 0
   /// The time since payload last arrived; nil if none has.
   var sinceReceived: Duration?
@@ -35,7 +35,8 @@ struct TCPSocket: Hashable, Sendable {
 
   var isReachableListener: Bool { state == .listening && !localAddress.isLoopback }
 
-  /// Whether it is a connection to a peer outside the container. A health check may also use the container's own address.
+  /// Whether the socket is a connection to a peer outside the container. A health check may also use the
+  /// container's own address.
   var leadsOutside: Bool {
     !remoteAddress.isLoopback && remoteAddress != localAddress && remoteAddress.bytes.contains { $0 != 0 }
   }
@@ -46,7 +47,7 @@ extension TCPSocket {
   private static let headerBytes = 72
   /// `INET_DIAG_INFO`, whose value is a `struct tcp_info`.
   static let informationAttribute: UInt16 = 2
-  /// Up to `tcpi_bytes_retrans`, which came with Linux 4.19.
+  /// The size of the structure up to `tcpi_bytes_retrans`, which came with Linux 4.19.
   private static let informationBytes = 216
 
   /// Reads a `struct inet_diag_msg` (`linux/inet_diag.h`); nil if it lacks the counters or has another state.
@@ -87,7 +88,7 @@ extension TCPSocket {
 }
 
 extension ArraySlice<UInt8> {
-  /// In the machine's byte order. The caller has checked the length.
+  /// Reads a number in the machine's byte order. The caller has checked the length.
   func number<Number: FixedWidthInteger & BitwiseCopyable>(at offset: Int) -> Number {
     withUnsafeBytes { $0.loadUnaligned(fromByteOffset: offset, as: Number.self) }
   }

@@ -14,7 +14,7 @@ extension [ServingMount] {
 }
 
 extension ContainerDetails {
-  /// Whether it was created with exactly these mounts.
+  /// Whether the container was created with exactly these mounts.
   func binds(_ serving: [ServingMount]) -> Bool {
     Labels.sharedMounts(in: config.labels ?? [:]) == serving.instances
   }
@@ -92,7 +92,8 @@ extension DockerEngine {
       failure = error
     }
     imageFilesInUse.withLock { _ = $0.remove(name) }
-    // In a task of its own, because this one may be cancelled. After a failure the next call tries again.
+    // The removal runs in a task of its own, because this one may be cancelled. After a failure the next call
+    // tries again.
     await Task { _ = try? await self.removeAbandonedImageFiles() }.value
     if let failure { throw failure }
   }

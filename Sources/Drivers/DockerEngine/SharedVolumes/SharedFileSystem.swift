@@ -43,7 +43,7 @@ struct SharedFileSystem: Sendable {
     try await run("exec ls -f", toDo: "list its file system").split(separator: "\n").map(String.init)
   }
 
-  /// It reads only the start of the directory.
+  /// The check reads only the start of the directory.
   func isVolumeEmpty() async throws -> Bool {
     let script = "exec find \(SharedDirectory.volume) -maxdepth 0 -empty"
     return try await !run(script, toDo: "list its files").isEmpty

@@ -19,7 +19,7 @@ struct VolumeSeeder: Sendable {
   private struct Seeds {
     let names: [String]
 
-    /// 0 before the first seed.
+    /// The highest seed's number; 0 before the first seed.
     var highest: Int { names.compactMap { Int($0.dropFirst(prefix.count)) }.max() ?? 0 }
     var isDone: Bool { highest == 0 || names.contains(seed(highest) + ".done") }
 
@@ -48,7 +48,7 @@ struct VolumeSeeder: Sendable {
   func settle() async throws -> Bool {
     var finished: Int?
     for _ in 0..<Self.mostRounds {
-      // In this order: a seed whose first files were seen is then in the listing.
+      // The order matters: a seed whose first files were seen is then in the listing.
       let isEmpty = try await fileSystem.isVolumeEmpty()
       let seeds = try await seeds()
       // This launch may have set an earlier seed's owner and mode after those of the highest.

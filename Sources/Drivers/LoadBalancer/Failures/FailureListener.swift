@@ -34,7 +34,7 @@ package struct FailureListener: Sendable {
     try await body()
   }
 
-  /// Only root and HAProxy's group may write to it.
+  /// Only root and HAProxy's group may write to the socket.
   private func open() throws -> Int32 {
     let address = try SocketAddress(unixDomainSocketPath: path)
     let directory = URL(filePath: path).deletingLastPathComponent().path

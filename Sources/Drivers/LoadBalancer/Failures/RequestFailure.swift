@@ -8,7 +8,7 @@ package struct RequestFailure: Hashable, Sendable {
     case abandoned
     /// Nothing has failed, but the response began late.
     case slow
-    /// With HAProxy's termination state.
+    /// Another cause, with HAProxy's termination state.
     case other(String)
   }
 
@@ -22,16 +22,16 @@ package struct RequestFailure: Hashable, Sendable {
   package let route: String
   package let server: Server
   package let cause: Cause
-  /// Nil if no response has begun.
+  /// The response's status, or nil if no response has begun.
   package let status: Int?
   /// For a slow request, the time until the response's header.
   package let durationMilliseconds: Int
-  /// In hexadecimal. Most failures of a flood are only counted, and never decoded.
+  /// The client's fields, in hexadecimal. Most failures of a flood are only counted, and never decoded.
   private let clientFields: [ArraySlice<UInt8>]
 
   package var method: String { Self.printable(clientFields[0]) }
   package var host: String { Self.printable(clientFields[1]) }
-  /// Without parameters such as `;jsessionid=`, and without a fragment.
+  /// The path, without parameters such as `;jsessionid=`, and without a fragment.
   package var path: String { String(Self.printable(clientFields[2]).prefix { !"?;#".contains($0) }) }
 
   // MARK: HAProxy's line
@@ -50,7 +50,8 @@ package struct RequestFailure: Hashable, Sendable {
   private static let headerWords = 6
   private static let longWaitMilliseconds = 5_000
 
-  /// Nil if the line is about anything else, or if another hop of the request logs the failure with its task.
+  /// Returns nil if the line is about anything else, or if another hop of the request logs the failure with
+  /// its task.
   init?(line: ArraySlice<UInt8>) {
     let fields = Array(line.split(separator: UInt8(ascii: " ")).dropFirst(Self.headerWords).prefix(12))
     guard fields.count >= 11, fields[0].elementsEqual(Self.marker.utf8) else { return nil }

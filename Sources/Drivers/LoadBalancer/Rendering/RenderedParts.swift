@@ -14,7 +14,7 @@ final class RenderedParts: Sendable {
 
   private struct Texts {
     var used: [Source: String] = [:]
-    /// Those of the previous configuration that have not been asked for since.
+    /// The texts of the previous configuration that have not been asked for since.
     var unused: [Source: String] = [:]
     var renderCount = 0
   }
@@ -36,7 +36,7 @@ final class RenderedParts: Sendable {
     }
   }
 
-  /// Call it before each new configuration. It forgets the texts that the last one has not used.
+  /// Call this before each new configuration. It forgets the texts that the last one has not used.
   func beginConfiguration() {
     texts.withLock { texts in
       texts.unused = texts.used

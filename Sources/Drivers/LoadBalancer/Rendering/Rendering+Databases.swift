@@ -37,7 +37,7 @@ extension Rendering {
       "balance first"
       "timeout connect 200ms"
       "retries \(tolerance.extending(.seconds(10)).milliseconds / 200)"
-      // They tell the primary's guard that a client which has stopped reading is still there.
+      // Keepalives tell the primary's guard that a client which has stopped reading is still there.
       "srvtcpka-idle 5s"
       "srvtcpka-intvl 5s"
       "srvtcpka-cnt 11"

@@ -17,7 +17,7 @@ extension Rendering {
   static let tlsOptions =
     "ssl-min-ver TLSv1.2 no-tls-tickets ciphers ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20"
 
-  /// For `http-request return` and `http-error`.
+  /// The page for `http-request return` and `http-error`.
   static let unavailablePage =
     page(503, "This site is temporarily unavailable. Please try again in a moment.")
     + " \(unavailableHeaders)"
@@ -67,7 +67,7 @@ extension Rendering {
     return [frontend, reentry]
   }
 
-  /// For port 80, after the challenges. Unlike 301, 308 keeps a request's method and body.
+  /// The rules for port 80, after the challenges. Unlike 301, 308 keeps a request's method and body.
   @Lines var redirectToHTTPS: [String] {
     if !balancing.routed.isEmpty {
       if isBehindProxy { keepAlive }
@@ -86,14 +86,14 @@ extension Rendering {
     }
   }
 
-  /// For the requests that `redirectToHTTPS` lets pass.
+  /// The rules for the requests that `redirectToHTTPS` lets pass.
   @Lines func useHTTPSFrontend(from frontend: Balancing.Frontend) -> [String] {
     if frontend.name == Balancing.Frontend.challengesOnly, !balancing.routed.isEmpty {
       "use_backend \(Self.reentry) if was_https"
     }
   }
 
-  /// For the backend that gets the requests which no node has a task for.
+  /// The rules for the backend that gets the requests which no node has a task for.
   @Lines var showUnavailablePage: [String] {
     if !balancing.routed.isEmpty {
       acl("routed var(sess.route) -m str", balancing.routed.map { Route($0).id })
@@ -132,7 +132,7 @@ extension Rendering {
     var isProtected = false
   }
 
-  /// With their hosts. A path comes before its prefixes.
+  /// The targets with their hosts. A path comes before its prefixes.
   private var targets: [(key: Target, value: [String])] {
     let ruled = balancing.ruledRoutes
     let numbers = Dictionary(ruled.indices.flatMap { number in ruled[number].routes.map { ($0, number) } }) {

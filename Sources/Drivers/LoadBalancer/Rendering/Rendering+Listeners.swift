@@ -6,7 +6,7 @@ import Cluster
 // traffic goes to any task.
 
 extension Rendering {
-  /// For the local backends of a service address.
+  /// The rule for the local backends of a service address.
   static let useListener = "use-server %[var(txn.server)] if { var(txn.server) -m found }"
 
   /// Nodes with outdated maps might pass a request back and forth, so the third node keeps it.
@@ -14,12 +14,14 @@ extension Rendering {
 
   private var lookUp: String { "map_str(\(configuration.listenerMapFile))" }
 
-  /// For the frontends of service addresses and peers, whose TCP connections otherwise skip the router.
+  /// The rules for the frontends of service addresses and peers, whose TCP connections otherwise skip the
+  /// router.
   var relayPartialPorts: String {
     "use_backend tercet:relay:tcp if !is_http { var(sess.route),\(lookUp) -m found }"
   }
 
-  /// For the router: sets `txn.listeners` if the port is in the map, and `txn.server` if a server listens on it.
+  /// The rules for the router: they set `txn.listeners` if the port is in the map, and `txn.server` if a
+  /// server listens on it.
   @Lines var findListeners: [String] {
     let set = "tcp-request content set-var"
     if balancing.routing != nil {
@@ -33,7 +35,7 @@ extension Rendering {
     }
   }
 
-  /// For `choosePeer`, once `txn.tasks` is set.
+  /// The rules for `choosePeer`, once `txn.tasks` is set.
   @Lines func countOnlyListeners(_ mode: Mode) -> [String] {
     if balancing.routing != nil {
       "\(mode.requestRule) unset-var(txn.spare)"
@@ -47,7 +49,7 @@ extension Rendering {
     "{ var(txn.port),concat(/@\(peer.name)),\(lookUp) -m found }"
   }
 
-  /// For `choosePeer`, after all peers have been considered.
+  /// The rules for `choosePeer`, after all peers have been considered.
   @Lines func fallBackWithoutListener(_ mode: Mode) -> [String] {
     if balancing.routing != nil {
       "\(mode.requestRule) set-var(txn.tasks) \(Self.localServers) if !local !peer"

@@ -4,7 +4,7 @@
 // of RFC 5424, which only tercetd's socket gets. `RequestFailure` reads it.
 
 extension Rendering {
-  /// For each frontend that speaks HTTP, before its other HTTP rules.
+  /// The rules for each frontend that speaks HTTP, before its other HTTP rules.
   @Lines var failureLog: [String] {
     "log unix@\(configuration.failureSocket) len \(RequestFailure.maximumBytes) format rfc5424 local0 err"
     "option log-separate-errors"
@@ -19,19 +19,20 @@ extension Rendering {
     "http-after-response set-var(txn.status) status"
   }
 
-  /// For the router, after `failureLog`. A frontend that begins in TCP mode takes a server's 5xx for a normal response.
+  /// The rules for the router, after `failureLog`. A frontend that begins in TCP mode takes a server's 5xx
+  /// for a normal response.
   @Lines var logErrorResponses: [String] {
     "no option dontlog-normal"
     "http-response set-log-level err if { status ge 500 }"
   }
 
-  /// For the router, after `logErrorResponses`.
+  /// The rules for the router, after `logErrorResponses`.
   @Lines var logSlowResponses: [String] {
     measureWait
     "http-response set-log-level err if { var(txn.wait) -m int ge \(RequestFailure.slowMilliseconds) }"
   }
 
-  /// After `failureLog`, whose variables it reads.
+  /// The rules of the access log. They follow `failureLog`, whose variables they read.
   @Lines func accessLog(name: String, unless condition: String) -> [String] {
     if let target = configuration.accessLog {
       "log \(target) len 4096 \(target == "stdout" ? "format raw " : "")local0 info info"

@@ -27,7 +27,7 @@ extension Rendering {
   /// The running requests of this node's own clients, wherever they are served.
   static func ownRequests(of route: Route) -> String { "str(\(route.id)),table_conn_cur(\(table))" }
 
-  /// For the router, before its first rule that names one of these conditions.
+  /// The conditions for the router, before its first rule that names one of these conditions.
   @Lines var peerConditions: [String] {
     "acl local var(txn.tasks) -m int gt 0"
     "acl peer var(txn.peer) -m found"
@@ -35,8 +35,9 @@ extension Rendering {
     "acl own_client var(txn.hops) -m int 0"
   }
 
-  /// For the router: sets `txn.tasks`, and `txn.peer` if a peer is better than this node's tasks. The rules for TCP run
-  /// again when a wait has ended, and those for HTTP once the request has arrived.
+  /// The rules for the router: they set `txn.tasks`, and `txn.peer` if a peer is better than this node's
+  /// tasks. The rules for TCP run again when a wait has ended, and those for HTTP once the request has
+  /// arrived.
   @Lines func choosePeer(_ mode: Mode) -> [String] {
     let rule = mode.requestRule
     let peers = balancing.routing?.peers ?? []
@@ -99,7 +100,7 @@ extension Rendering {
     "var(sess.route),concat(\(destination)),table_conn_cur(\(Self.table))"
   }
 
-  /// All routes share them.
+  /// All routes share these backends.
   func forwardBackends(of peer: ServiceRouting.Peer) -> [String] {
     Mode.allCases.map { mode in
       backend("\(Self.forwardBackendPrefix)\(peer.name):\(mode)", mode) {

@@ -10,12 +10,12 @@ extension Rendering {
     "return \(page(405, "This site takes no purges from visitors.")) "
     + "hdr allow 'GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS'"
 
-  /// For a published port.
+  /// The rules that refuse purges for a published port.
   @Lines func refusePurges(at frontend: Balancing.Frontend) -> [String] {
     if !frontend.allowsPurges { respond(Self.purgeRefusal, if: Self.isPurge) }
   }
 
-  /// For the routes by host name, after `chooseRoute`.
+  /// The rules that refuse purges for the routes by host name, after `chooseRoute`.
   @Lines var refuseRoutedPurges: [String] {
     let allowing = balancing.routed.filter(\.allowsPurges).map { Route($0).id }
     acl("allows_purges var(txn.route) -m str", allowing)

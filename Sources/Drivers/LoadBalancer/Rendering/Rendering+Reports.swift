@@ -41,7 +41,7 @@ extension Rendering {
     }
   }
 
-  /// For the status frontend.
+  /// The rules for the status frontend.
   @Lines var answerWithReport: [String] {
     "acl report path \(Self.reportPath)"
     "http-request set-var-fmt(txn.report) '\(reportFormat)' if report"
@@ -66,7 +66,7 @@ extension Rendering {
     return "{" + entries.map { "\"\($0.key)\":\($0.value)" }.joined(separator: ",") + "}"
   }
 
-  /// For the router: sets `txn.offer` to a peer's `TASKS/REQUESTS` for `sess.route`.
+  /// The rules for the router: they set `txn.offer` to a peer's `TASKS/REQUESTS` for `sess.route`.
   ///
   /// No converter takes a key from a variable. So the route is put in front of the report, and a regular expression refers
   /// back to it.
@@ -80,8 +80,9 @@ extension Rendering {
       + "if \(condition) !{ var(\(PeerReport.statusVariable(of: peer.name))) -m int \(statuses) }"
   }
 
-  /// For the status frontend. HAProxy outlives its tercetd, so after a stopped upgrade a peer may still have a configuration of
-  /// 0.5.0 or earlier. That checks each route on its own, and passes no request to a node that answers 404.
+  /// The rules for the status frontend. HAProxy outlives its tercetd, so after a stopped upgrade a peer may
+  /// still have a configuration of 0.5.0 or earlier. That checks each route on its own, and passes no request
+  /// to a node that answers 404.
   @Lines var answerRouteChecks: [String] {
     "http-request set-var(sess.route) path,field(3,/)"
     "http-request return status 200 if { path_beg /routes/ } { \(hasServers(.local)) }"

@@ -4,11 +4,13 @@
 // time, in seconds since 1970, from which it counts as a stream. `Worker.countSessions` reads the tables.
 
 extension Rendering {
-  /// For a GET without a response, a response's body, and a TCP connection. Rounding takes off up to a second.
+  /// The seconds for a GET without a response, a response's body, and a TCP connection. Rounding takes off up
+  /// to a second.
   private static let usualSeconds = 3
-  /// For the response to a write, if its length is unknown: it may report progress ahead of a commit.
+  /// The seconds for the response to a write, if its length is unknown: it may report progress ahead of a
+  /// commit.
   private static let progressSeconds = 30
-  /// For a write without a response, which is never a stream.
+  /// The seconds for a write without a response, which is never a stream.
   private static let writeSeconds = 365 * 86_400
 
   /// Prefixes of the media types that are streams from their start.
@@ -21,7 +23,7 @@ extension Rendering {
   static let isStream =
     "{ status 101 } || { res.hdr(content-type) -i -m beg \(streamTypes.joined(separator: " ")) }"
 
-  /// For a local backend. The router uses the first two of HAProxy's three counters.
+  /// The rules for a local backend. The router uses the first two of HAProxy's three counters.
   @Lines func recordSessions(_ mode: Mode) -> [String] {
     let setDeadline = "sc-set-gpt0(2)"
     "stick-table type integer size 1m expire 1s store conn_cur,gpt0"

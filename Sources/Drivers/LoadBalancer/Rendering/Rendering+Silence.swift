@@ -16,7 +16,7 @@ extension Rendering {
   static let suspectMilliseconds = 600
   /// Three checks have gone unanswered.
   static let silentMilliseconds = 1_100
-  /// Shorter than TCP's own repetition of a SYN, so that a healed link is used at once.
+  /// An attempt is shorter than TCP's own repetition of a SYN, so that a healed link is used at once.
   private static let awaitAttemptMilliseconds = 500
 
   var tolerance: Tolerance { balancing.routing?.tolerance ?? .shortest }
@@ -27,7 +27,7 @@ extension Rendering {
   /// The peers that requests and database connections wait for.
   var awaitedPeers: [ServiceRouting.Peer] { graceSeconds > 0 ? balancing.routing?.peers ?? [] : [] }
 
-  /// For the `cli` or `srv` side of a connection between peers.
+  /// The keepalive settings for the `cli` or `srv` side of a connection between peers.
   @Lines func peerKeepalives(_ side: String) -> [String] {
     "\(side)tcpka-idle 1s"
     "\(side)tcpka-intvl 1s"
@@ -75,7 +75,7 @@ extension Rendering {
 
   // MARK: Waiting
 
-  /// For the router, once neither a task nor a peer is left.
+  /// The rules for the router, once neither a task nor a peer is left.
   @Lines var useAwaitedPeers: [String] {
     for peer in awaitedPeers {
       let isSuspect = isSilent(peer, forMilliseconds: Self.suspectMilliseconds...tolerance.lease.milliseconds)

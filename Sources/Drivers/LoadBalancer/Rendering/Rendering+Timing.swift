@@ -38,7 +38,7 @@ extension Rendering {
       + "unless { var(txn.is_upload) -m found } || { status 503 } || \(Self.isStream)"
   }
 
-  /// For a relay.
+  /// The rules that count the wait, for a relay.
   ///
   /// - Parameter isEntry: the condition under which the request has passed no other relay.
   @Lines func countWait(isEntry: String) -> [String] {

@@ -7,9 +7,9 @@ struct ProbeAttempt {
   private let address: IPAddress
   private let socket: Descriptor
   private var hasSent = false
-  /// Nil while nothing has come back.
+  /// The outcome, or nil while nothing has come back.
   private(set) var outcome: StepHistory.Outcome?
-  /// In rounds.
+  /// The attempt's age, in rounds.
   var age = 0
 
   init(_ step: DataPathStep, to address: IPAddress, gateway: IPAddress, in namespace: ProbeNamespace)

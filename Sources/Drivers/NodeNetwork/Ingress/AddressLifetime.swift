@@ -6,7 +6,7 @@ import Timing
 
 /// The lifetime of an ingress address in the kernel, which removes the address when nobody extends it.
 enum AddressLifetime {
-  /// Between two extensions.
+  /// The time between two extensions.
   static let intervalMilliseconds = 400
 
   private static func seconds(_ tolerance: Tolerance) -> UInt32 {
@@ -21,7 +21,8 @@ enum AddressLifetime {
     return "\(scope)valid_lft \(valid) preferred_lft \(valid)"
   }
 
-  /// It also adds a missing address. It speaks rtnetlink(7), because starting `ip` can take too long on a busy machine.
+  /// An extension also adds a missing address. It speaks rtnetlink(7), because starting `ip` can take too
+  /// long on a busy machine.
   static func extend(_ binding: IngressRecord.Binding, tolerance: Tolerance) throws(NetworkError) {
     let socket = try Descriptor.socket(AF_NETLINK)
     let request = request(for: binding, seconds: seconds(tolerance))

@@ -21,7 +21,7 @@ struct GuardChannel {
   }
 
   struct Stamp {
-    /// Random for each process; 0 for none.
+    /// The session is random for each process; 0 for none.
     var session: UInt64 = 0
     var nanoseconds: Int64 = 0
   }
@@ -31,7 +31,8 @@ struct GuardChannel {
     let sender: String
     let claims: [IngressFence.Claim]
     let stamp: Stamp
-    /// False if it may be a replay. So is the first question, whose sender has no stamp to return yet.
+    /// False if the message may be a replay. So is the first question, whose sender has no stamp to return
+    /// yet.
     let isFresh: Bool
   }
 
@@ -39,7 +40,7 @@ struct GuardChannel {
   private static let codeLineBytes = 49
 
   private let session = UInt64.random(in: 1 ... .max)
-  /// Of each peer's last fresh datagram.
+  /// The stamp of each peer's last fresh datagram.
   private var latest: [String: Stamp] = [:]
 
   func question(_ claims: [IngressFence.Claim], to peer: String, _ record: IngressRecord, at now: Instant)
@@ -67,7 +68,7 @@ struct GuardChannel {
     return Array(text.utf8)
   }
 
-  /// Nil unless another node of the record has written it for this one.
+  /// The packet's message, or nil unless another node of the record has written it for this one.
   mutating func open(
     _ packet: ArraySlice<UInt8>, from source: [UInt8], _ record: IngressRecord, at now: Instant
   ) -> Message? {

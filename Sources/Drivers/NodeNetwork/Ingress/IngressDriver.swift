@@ -27,7 +27,7 @@ public actor IngressDriver {
   /// The families of the tables that this process has loaded.
   private var loadedTables: [String] = []
   private var failures: [String: (message: String, at: ContinuousClock.Instant)] = [:]
-  /// Odd during a change, so that an inspection can tell whether one has overlapped it.
+  /// The count is odd during a change, so that an inspection can tell whether one has overlapped it.
   private var changes = 0
   private var reports: [IngressReport] = []
   private var announcer = Announcer()
@@ -54,7 +54,7 @@ public actor IngressDriver {
     record = IngressRecord(in: directory)
   }
 
-  /// It does not block.
+  /// The renewal does not block.
   public nonisolated func renewLease(tolerance: Tolerance) {
     _ = GuardProcess.renewLease(in: directory, toleranceMilliseconds: tolerance.duration.milliseconds)
     lease.withLock { $0 = (.now, tolerance) }
@@ -84,7 +84,8 @@ public actor IngressDriver {
     }
   }
 
-  /// Nil during a change. The addresses are not part of it: they decide who holds the ingress, so `inspect` reports them.
+  /// The demand on the host, or nil during a change. The addresses are not part of it: they decide who holds
+  /// the ingress, so `inspect` reports them.
   var demand: HostDemand? {
     guard changes.isMultiple(of: 2) else { return nil }
     let held = applied == nil ? [] : reports.filter { $0.isHeld && $0.obstacle == nil }.map(\.stack)
@@ -271,7 +272,7 @@ public actor IngressDriver {
     }
   }
 
-  /// True if it cannot be told.
+  /// Whether the ingress has connections. True if it cannot be told.
   private func hasConnections(_ ingress: Ingress) async -> Bool {
     let sources = ingress.interfaceAddresses.map { $0.isIPv6 ? "src [\($0.host)]" : "src \($0.host)" }
     guard !sources.isEmpty else { return false }
@@ -281,7 +282,7 @@ public actor IngressDriver {
     return output?.isEmpty != true
   }
 
-  /// They go on after the burst, for neighbours that were cut off during the move.
+  /// The announcements go on after the burst, for neighbours that were cut off during the move.
   private func repeatAnnouncements() {
     nextAnnouncement = .now + .milliseconds(ContinuousClock.now < burstEnd ? 100 : 2_000)
     guard applied != nil, !record.addresses.isEmpty, let host = try? HostInterfaces.read() else { return }

@@ -9,7 +9,7 @@ import Timing
 public struct IngressGuard {
   /// The first argument with which the guard program is started; the second is the record's directory.
   public static let command = "guard-ingress"
-  /// About 3 s. By the clock, a stall of this process would end it.
+  /// The limit is about 3 s. By the clock, a stall of this process would end it.
   private static let idleStepLimit = 30
 
   private let directory: String

@@ -4,7 +4,7 @@ import Cluster
 struct IngressLayout {
   typealias Binding = IngressRecord.Binding
 
-  /// Its claims are left to the driver, which knows what has succeeded.
+  /// The record's claims are left to the driver, which knows what has succeeded.
   private(set) var record = IngressRecord()
   private(set) var rules = HandoverRules()
   private let host: HostInterfaces

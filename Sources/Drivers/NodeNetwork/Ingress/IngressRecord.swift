@@ -23,7 +23,7 @@ struct IngressRecord: Equatable, Sendable {
   var cluster = ""
   var node = ""
   var peers: [IngressPlan.Peer] = []
-  /// By peer: see `GuardKeys`.
+  /// The keys, by peer: see `GuardKeys`.
   var keys: [String: Data] = [:]
   var claims: [IngressFence.Claim] = []
   var addresses: [Binding] = []

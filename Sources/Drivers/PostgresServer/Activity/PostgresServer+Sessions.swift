@@ -4,7 +4,7 @@ extension PostgresServer {
   /// The result of a request to end a session, or to cancel its query.
   package enum Interruption: Hashable, Sendable {
     case done
-    /// With the reason. The session was left alone.
+    /// The interruption was refused, with the reason. The session was left alone.
     case refused(String)
     /// The session has the signal, and has not ended yet.
     case pending

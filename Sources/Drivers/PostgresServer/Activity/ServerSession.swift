@@ -44,10 +44,10 @@ package struct ServerSession: Hashable, Sendable {
     self.type = type
   }
 
-  /// Whether it works for an application, directly or through a shared volume.
+  /// Whether the session works for an application, directly or through a shared volume.
   var isClient: Bool { kind == .client || kind == .mount }
 
-  /// Its commit waits for the secondary.
+  /// Whether the session's commit waits for the secondary.
   var awaitsSecondary: Bool { waitEvent == "IPC:SyncRep" }
 }
 
@@ -93,7 +93,7 @@ extension ServerSession {
     return rows.map { ServerSession($0, ids: ids) }
   }
 
-  /// Nil unless a store's login has the session.
+  /// The volume's key, or nil unless a store's login has the session.
   private var volumeKey: String? {
     guard let database, let user, user.hasPrefix(database + "_") else { return nil }
     return FileStore.key(inName: database)

@@ -23,7 +23,7 @@ extension Adoption {
       "SELECT format('%I.%I', schemaname, matviewname) FROM pg_matviews WHERE ispopulated",
       within: .seconds(30)
     ).compactMap { $0[0] }
-    // The views' functions may rely on it. They run with the rights of the view's owner.
+    // The views' functions may rely on the search path. They run with the rights of the view's owner.
     try run("SET search_path = \"$user\", public", connection)
     for view in waiting { try run("REFRESH MATERIALIZED VIEW \(view) WITH NO DATA", connection) }
     while !waiting.isEmpty {

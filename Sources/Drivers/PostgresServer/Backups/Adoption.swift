@@ -78,7 +78,7 @@ struct Adoption {
         + "`tercet db import`")
   }
 
-  /// They hold locks, and a server with a lower `max_prepared_transactions` would not start.
+  /// Prepared transactions hold locks, and a server with a lower `max_prepared_transactions` would not start.
   private func rollBackPreparedTransactions() throws {
     let prepared = try session.connect(to: server).query(
       "SELECT database, quote_literal(gid) FROM pg_prepared_xacts", within: .seconds(30))
@@ -88,7 +88,7 @@ struct Adoption {
     }
   }
 
-  /// The target's owner could read them, and the SQL file cannot reach them. Returns their names.
+  /// The target's owner could read these databases, and the SQL file cannot reach them. Returns their names.
   private func dropDatabases(except kept: [String]) throws -> [String] {
     let connection = try session.connect(to: server)
     let others = try connection.query(
@@ -106,7 +106,7 @@ struct Adoption {
     return others
   }
 
-  /// They hold passwords with which the copy would write to the systems that the source uses.
+  /// User mappings hold passwords with which the copy would write to the systems that the source uses.
   private func dropUserMappings(of database: String) throws -> [String] {
     let connection = try session.connect(to: server, database: database)
     let mappings = try connection.query(

@@ -54,7 +54,7 @@ actor ArchiveAudit {
   private nonisolated let executor: QueueExecutor
 
   private var ledger: Ledger?
-  /// Raised whenever the ledger is replaced. A check that began before is repeated.
+  /// The revision is raised whenever the ledger is replaced. A check that began before is repeated.
   private var revision = 0
   private var last: (trigger: Trigger, repeatAt: ContinuousClock.Instant)?
   private var oldestWaiting: (name: String?, since: ContinuousClock.Instant) = (nil, .now)
@@ -63,7 +63,7 @@ actor ArchiveAudit {
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
   nonisolated var finding: Finding { published.withLock { $0 } }
-  /// See `IdleRecorder.failure`.
+  /// The value of `IdleRecorder.failure`.
   nonisolated var idleFailure: FailureText? { publishedIdleFailure.withLock { $0 } }
 
   private static let fullCheckInterval = Duration.seconds(3_600)
@@ -217,10 +217,10 @@ actor ArchiveAudit {
 
   // MARK: One check
 
-  /// Nil while the server does not run as the primary.
+  /// The audit's finding, or nil while the server does not run as the primary.
   private func inspect() async throws -> (finding: Finding, ledger: Ledger?)? {
     guard let primary = try readPrimary() else { return nil }
-    // Read before the repository: a segment that is finished and does not wait must be there.
+    // The queue is read before the repository: a segment that is finished and does not wait must be there.
     let waiting = queue.waiting
     let tool = try pgBackRest()
     var known = ledger

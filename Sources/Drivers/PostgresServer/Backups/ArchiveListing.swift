@@ -45,7 +45,7 @@ package struct ArchiveListing: Hashable, Sendable {
     stored[RecoveryPath.fileName(of: timeline + 1)] == nil ? timeline : target(from: timeline + 1)
   }
 
-  /// By label.
+  /// The backups' reaches, by label.
   ///
   /// - Parameter backups: those of the stanza, oldest first.
   package func reaches(of backups: [BackupCatalog.Backup]) -> [String: Reach] {

@@ -6,9 +6,9 @@ internal import Support
 extension BackupJob {
   /// A replay that has succeeded.
   struct Replay {
-    /// It is promoted.
+    /// The promoted server.
     var server: ServerProcess
-    /// Whether it had no target before the end of the WAL.
+    /// Whether the replay had no target before the end of the WAL.
     var isToEnd = false
     var lastCommit: String?
   }
@@ -36,7 +36,7 @@ extension BackupJob {
     source: IdleRecord?, _ tools: Tools
   ) async throws -> Replay {
     let target = RecoveryTarget(work.request)
-    // It is read before the WAL, so that the WAL that it refers to is there.
+    // The record is read before the WAL, so that the WAL that it refers to is there.
     let idle = try await idleRecord(after: backup, preferring: source)
     let fetcher = try await fetcher(after: backup, for: scratch)
     defer { fetcher.stop() }
@@ -149,7 +149,7 @@ extension BackupJob {
     return covers ? record : nil
   }
 
-  /// Nil unless the server is a standby that streams.
+  /// A connection to the upstream server, or nil unless the server is a standby that streams.
   private func connectToUpstream(of connection: Connection) throws -> Connection? {
     let hosts = try connection.values(
       "SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'")
@@ -206,7 +206,7 @@ extension BackupJob {
     }
   }
 
-  /// Nil if the server has ended.
+  /// The recovered server, or nil if it has ended.
   private func awaitRecovery(of scratch: ScratchServer) async throws -> ServerProcess? {
     var reportedAt: ContinuousClock.Instant?
     var server: ServerProcess?

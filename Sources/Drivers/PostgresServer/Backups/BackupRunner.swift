@@ -12,13 +12,13 @@ final class BackupRunner: Sendable {
 
   private struct Shared {
     var plan = BackupPlan()
-    /// By database.
+    /// The runs, by database.
     var runs: [String: (task: Task<Void, Never>, seen: BackupObservation)] = [:]
-    /// By database.
+    /// The audits, by database.
     var audits: [String: (audit: ArchiveAudit, task: Task<Void, Never>)] = [:]
-    /// By database.
+    /// The spools, by database.
     var spools: [String: (archiver: SpoolArchiver, task: Task<Void, Never>)] = [:]
-    /// By database.
+    /// The proofs, by database.
     var proofs: [String: (proof: RepositoryProof, task: Task<Void, Never>)] = [:]
     /// The test commits of drills, by token.
     var commits: [String: Task<Void, Never>] = [:]
@@ -31,7 +31,7 @@ final class BackupRunner: Sendable {
     self.logger = logger
   }
 
-  /// Returns at once.
+  /// Applies the plan and returns at once.
   ///
   /// - Parameter changed: called with a database's name when its observation has changed.
   func apply(_ plan: BackupPlan, changed: @escaping @Sendable (String) -> Void) {
@@ -168,7 +168,8 @@ final class BackupRunner: Sendable {
     for task in tasks { task.cancel() }
   }
 
-  /// Nil for a database without backups. It reads only from a tmpfs, so it does not block.
+  /// The observation, or nil for a database without backups. It reads only from a tmpfs, so it does not
+  /// block.
   func observation(of database: String) -> BackupObservation? {
     let known = shared.withLock {
       $0.plan.databases.contains(database) ? $0.runs[database]?.seen ?? .init() : nil
@@ -276,7 +277,7 @@ final class BackupRunner: Sendable {
   /// Restored data that no database has started from is only a copy of the repository's.
   private func tidy() {
     let root = BackupFiles.root(of: configuration.dataDirectory)
-    // Listed before the plan is read, so that the files of a later plan are not removed.
+    // The restores are listed before the plan is read, so that the files of a later plan are not removed.
     let restores = Directory.names(in: configuration.dataDirectory).filter {
       $0.hasPrefix(ScratchServer.prefix)
     }

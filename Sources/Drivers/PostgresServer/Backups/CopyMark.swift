@@ -1,12 +1,12 @@
 /// A file in the data that `tercet db copy` has made. A standby receives it with the other files.
 struct CopyMark: Equatable {
   let database: String
-  /// That of the copy's run.
+  /// The token of the copy's run.
   let token: String
 
   private static let file = "/tercet.copied"
 
-  /// Nil for other data.
+  /// The mark, or nil for other data.
   static func read(in data: String) -> CopyMark? {
     let words = DurableFile.text(data + file)?.split(whereSeparator: \.isWhitespace) ?? []
     return words.count == 2 ? CopyMark(database: String(words[0]), token: String(words[1])) : nil

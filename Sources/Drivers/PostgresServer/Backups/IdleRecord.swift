@@ -5,7 +5,8 @@ package import Cluster
 /// Postgres reaches a target time only when it reads a later commit, so it cannot tell an idle database from missing WAL.
 /// Data that was replayed up to the position is the data of every time that the record covers.
 package struct IdleRecord: Hashable, Sendable {
-  /// In the stanza's WAL directory. pgBackRest stores a file that is not a segment under its own name, and overwrites it.
+  /// The file's name in the stanza's WAL directory. pgBackRest stores a file that is not a segment under its
+  /// own name, and overwrites it.
   static let fileName = "tercet.idle"
   /// A record ends this long before its server was asked. A replaced primary is fenced up to 2.5 s after the failover, and
   /// an asynchronous commit is flushed within 0.6 s.
@@ -13,7 +14,7 @@ package struct IdleRecord: Hashable, Sendable {
 
   package var timeline: UInt64
   package var position: LSN
-  /// Since 1970, by the primary's clock, as the times of commits are.
+  /// The time since 1970, by the primary's clock, as the times of commits are.
   package var milliseconds: Int64
 
   /// - Parameter text: `TIMELINE LSN MILLISECONDS`.
@@ -29,7 +30,7 @@ package struct IdleRecord: Hashable, Sendable {
 
   var text: String { "\(timeline) \(position) \(milliseconds)\n" }
 
-  /// Whether it covers both more WAL and a later time.
+  /// Whether this record covers both more WAL and a later time.
   func isLater(than other: IdleRecord) -> Bool {
     position > other.position && milliseconds > other.milliseconds
   }
@@ -59,7 +60,8 @@ extension BackupSession {
 }
 
 extension Connection {
-  /// Nil on a standby, which cannot tell: its `latest_end_lsn` may be only the position that was sent so far.
+  /// The end of the primary's WAL, or nil on a standby, which cannot tell: its `latest_end_lsn` may be only
+  /// the position that was sent so far.
   func endOfPrimaryWAL() throws -> IdleRecord? {
     let text = try query(
       """
@@ -73,7 +75,7 @@ extension Connection {
 }
 
 extension PgBackRest {
-  /// Nil if there is none that can be read, as in the archives of earlier releases.
+  /// The idle record, or nil if there is none that can be read, as in the archives of earlier releases.
   ///
   /// - Parameter archive: the directory of the stanza's WAL, such as `15-1`.
   func idleRecord(of stanza: String, archive: String) async throws -> IdleRecord? {

@@ -188,7 +188,8 @@ struct IdleRecorder: Sendable {
     }
   }
 
-  /// Nil if the repository has no intact record. A repository that cannot be read throws.
+  /// The stored record, or nil if the repository has no intact record. A repository that cannot be read
+  /// throws.
   private func fetchRecord(with tool: PgBackRest) async throws -> IdleRecord? {
     let file = files.state + "/" + IdleRecord.fileName
     do {

@@ -6,8 +6,8 @@ internal import Glibc
 /// Postgres archives only closed segments. It closes one early by filling it with zeros, which the standby receives too.
 /// The copy brings the same commits to the repository, and costs the standby nothing.
 enum OpenSegment {
-  /// In the stanza's WAL directory, where each copy overwrites the last. It is a compressed tar archive of the segment,
-  /// with zeros after the flushed WAL.
+  /// The file's name in the stanza's WAL directory, where each copy overwrites the last. It is a compressed
+  /// tar archive of the segment, with zeros after the flushed WAL.
   static let fileName = "tercet.open"
   /// Each copy repeats the one before, so a segment with more WAL is closed instead.
   static let largestBytes: UInt64 = 4 << 20

@@ -31,11 +31,11 @@ struct ScratchServer: Sendable {
   var openSegment: String { path + "/open" }
   var tablespaceLinks: String { data + "/pg_tblspc" }
   var session: BackupSession { BackupSession(data: data) }
-  /// Written last; it holds the run's message.
+  /// The marker file is written last, and holds the run's message.
   var marker: String { path + "/complete" }
   private var log: String { path + "/log" }
 
-  /// Nil for data that an earlier release restored.
+  /// The origin, or nil for data that an earlier release restored.
   var origin: RestoreOrigin? {
     let lines = (DurableFile.text(path + "/origin") ?? "").split(
       separator: "\n", omittingEmptySubsequences: false)

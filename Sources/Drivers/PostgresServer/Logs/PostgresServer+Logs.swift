@@ -27,7 +27,7 @@ extension PostgresServer {
     }
   }
 
-  /// For work that blocks, because the disk may be stalled.
+  /// Runs work that blocks on a thread of its own, because the disk may be stalled.
   static func onOwnThread<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws
     -> Value
   {

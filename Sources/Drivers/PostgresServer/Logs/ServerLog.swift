@@ -69,7 +69,7 @@ enum ServerLog {
     ["FATAL:", "PANIC:", "ERROR:", "could not", "HINT:", "WARNING:"].contains { line.contains($0) }
   }
 
-  /// Without the time and the pid.
+  /// The line without the time and the pid.
   private static func withoutPrefix(_ line: Substring) -> Substring {
     guard let bracket = line.firstIndex(of: "]") else { return line }
     return line[line.index(after: bracket)...].drop { $0 == " " }

@@ -30,7 +30,7 @@ struct ServerLogFile: Sendable {
     modifiedNanoseconds = Int64(status.st_mtim.tv_sec) &* 1_000_000_000 &+ Int64(status.st_mtim.tv_nsec)
   }
 
-  /// Fewer bytes if the file has been shortened, and none if it has been deleted.
+  /// Reads a range, and returns fewer bytes if the file has been shortened, and none if it has been deleted.
   func bytes(_ range: Range<Int>) throws -> [UInt8] {
     let file = open(identity.path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
     if file < 0, errno == ENOENT { return [] }

@@ -15,7 +15,7 @@ package struct ServerLogFilter: Sendable {
   private static let labelEnd = Array(":  ".utf8)
   private static let processPrefix = Array("\tProcess ".utf8)
 
-  /// As the default prefix has them: `USER@DATABASE `.
+  /// The sessions, as the default prefix has them: `USER@DATABASE `.
   private let sessions: [[UInt8]]
   /// Whether the lines that continue the current entry are shown.
   private var showsContinuation = false

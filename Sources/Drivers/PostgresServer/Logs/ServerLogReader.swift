@@ -84,7 +84,7 @@ package struct ServerLogReader: Sendable {
     return found
   }
 
-  /// Nil if the query leaves the line out.
+  /// The parsed line, or nil if the query leaves the line out.
   private func line(_ bytes: [UInt8], of file: ServerLogFile, _ position: inout Position) -> ServerLogLine? {
     let continuesEntry = position.isWithinLine || bytes.first == UInt8(ascii: "\t")
     position.isWithinLine = false

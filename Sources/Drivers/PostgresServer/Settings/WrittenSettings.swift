@@ -13,7 +13,7 @@ struct WrittenSettings: Hashable, Sendable {
   /// The values in `tercet.conf`.
   let values: [Setting]
   let archives: Bool
-  /// For a standby: `ServerSettings.primaryLimits` and `raisedLimits`.
+  /// A standby's `ServerSettings.primaryLimits` and `raisedLimits`.
   let primaryLimits: [String: Int]
   let raisedLimits: [String: Int]
 
@@ -72,7 +72,7 @@ struct WrittenSettings: Hashable, Sendable {
   }
 }
 
-/// Shared by a database's steps and its observer.
+/// The record that is shared by a database's steps and its observer.
 final class SettingsRecord: Sendable {
   private static let correctionShownFor = Duration.seconds(600)
 
@@ -107,7 +107,7 @@ final class SettingsRecord: Sendable {
     set { content.withLock { $0.password = newValue } }
   }
 
-  /// Valid while the server is the primary.
+  /// The setup is valid while the server is the primary.
   var setup: AppliedSetup? {
     get { content.withLock { $0.setup } }
     set { content.withLock { $0.setup = newValue } }

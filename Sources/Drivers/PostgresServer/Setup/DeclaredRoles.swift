@@ -103,7 +103,7 @@ struct DeclaredRoles {
       """)
   }
 
-  /// The owner grants them. It could rename objects meanwhile, so that a superuser would grant others.
+  /// The owner grants the rights. It could rename objects meanwhile, so that a superuser would grant others.
   ///
   /// - Parameter connection: to the site's database.
   func missingGrants(_ connection: Connection) throws -> [String] {
@@ -118,7 +118,7 @@ struct DeclaredRoles {
     do {
       try connection.run(["DROP ROLE \(role)"])
     } catch PostgresError.queryFailed(code: "2BP01", _) {
-      // It owns something, or a grant or a policy names it. It stays, without a login.
+      // The role owns something, or a grant or a policy names it. It stays, without a login.
       let groups = "tercet_read, tercet_write, \(try connection.quoted(identifier: owner))"
       try connection.run(["REVOKE \(groups) FROM \(role)", "COMMENT ON ROLE \(role) IS NULL"])
     }

@@ -1,7 +1,7 @@
 /// The settings of a store's database. They win over the stack file's `parameters`, `ALTER SYSTEM` and `ALTER ROLE ALL`,
 /// which are meant for the site.
 enum FileStoreSettings {
-  /// Only a superuser can set this, so it tells a store from a user's database of the same name.
+  /// Only a superuser can set this parameter, so it tells a store from a user's database of the same name.
   static let mark = "log_parameter_max_length=0"
 
   /// An error that JuiceFS does not retry reaches the application as EIO. It recognises errors by their English text.

@@ -78,7 +78,7 @@ struct FileStores {
     return try snapshot(connection)
   }
 
-  /// Changes whenever `apply` has work again.
+  /// A value that changes whenever `apply` has work again.
   func snapshot(_ connection: Connection) throws -> [Connection.Row] {
     guard specification.fileStores != nil else { return [] }
     return try connection.query(
@@ -179,7 +179,7 @@ extension Connection {
     do {
       try run(["DROP ROLE IF EXISTS \(try quoted(identifier: name))"])
     } catch PostgresError.queryFailed(code: "2BP01", _) {
-      // It cannot log in, so it does no harm.
+      // The role cannot log in, so it does no harm.
     }
   }
 }

@@ -4,9 +4,9 @@ internal import Cluster
 struct AppliedSetup: Hashable, Sendable {
   let specification: DatabaseSpecification
   var failure: FailureText?
-  /// `DeclaredRoles.snapshot` afterwards.
+  /// The resulting `DeclaredRoles.snapshot`.
   var roles: [Connection.Row] = []
-  /// `FileStores.snapshot` afterwards; nil if the stores have failed.
+  /// The resulting `FileStores.snapshot`, or nil if the stores have failed.
   var stores: [Connection.Row]?
   /// An audit has found that it has to be applied again.
   var isOutdated = false

@@ -25,7 +25,7 @@ extension JuiceFS {
     } while await nextTick(of: .seconds(10))
   }
 
-  /// One round.
+  /// Runs one round of the upkeep.
   ///
   /// - Parameter absences: for each session, the number of rounds in a row in which it was absent.
   func cleanUp(absences: inout [Int64: Int]) async throws(RelayError) {

@@ -100,7 +100,7 @@ final class MountProbe: Sendable {
     }
   }
 
-  /// Nil unless JuiceFS has answered. With `--fast-statfs` it needs no database for that.
+  /// The used bytes, or nil unless JuiceFS has answered. With `--fast-statfs` it needs no database for that.
   private func usedBytes() -> Int64? {
     // Read first, because the other thread may find the mount right after this one has missed it.
     let wasAttached = wasAttached

@@ -4,11 +4,11 @@ import NIOCore
 struct BindMessage {
   /// The names of the portal and the statement, and the formats of the values.
   private let head: ByteBuffer
-  /// Nil stands for NULL.
+  /// The parameters' values. Nil stands for NULL.
   var values: [ByteBuffer?] = []
   var resultFormats: [Int16] = []
 
-  /// Nil if the message is malformed, which the server will report.
+  /// Returns nil if the message is malformed, which the server will report.
   init?(_ message: PostgresMessage) {
     var rest = message.body
     guard rest.readNullTerminatedString() != nil, rest.readNullTerminatedString() != nil,

@@ -3,7 +3,8 @@ import NIOCore
 /// JuiceFS's two statements that carry a block (pkg/object/sql.go), and equivalent forms of them that cost less. They are
 /// recognised by their exact text, so those of another release would only be slower.
 enum BlockStatement {
-  /// It has the block as two parameters. The relay sends the second as NULL, which halves the traffic between zones.
+  /// The statement has the block as two parameters. The relay sends the second as NULL, which halves the
+  /// traffic between zones.
   case put
   /// JuiceFS's SQL library copies a `bytea` byte by byte through reflection, at 10 MB/s, and a string at once. So the
   /// relay describes the block's column as `text`, and has the server send its raw bytes.

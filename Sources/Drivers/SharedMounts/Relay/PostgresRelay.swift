@@ -58,8 +58,8 @@ package final class PostgresRelay: Sendable {
     pool = ServerPool(login: login, health: health)
   }
 
-  /// Nil while the database answers. Otherwise the reason, which may quote the server and never has the password. It
-  /// changes only when a request is made, which `JuiceFS.runUpkeep` does at rest.
+  /// Why the database does not answer; nil while it does. The reason may quote the server and never has the
+  /// password. It changes only when a request is made, which `JuiceFS.runUpkeep` does at rest.
   package var obstacle: String? { health.obstacle }
 
   /// Listens on the socket. It does not wait for the database.

@@ -48,7 +48,7 @@ actor PostgresSocket {
     return socket
   }
 
-  /// Whether it is open and has no unread input.
+  /// Whether the socket is open and has no unread input.
   var isQuiet: Bool { closeReason == nil && input.readableBytes == 0 }
 
   func close(because reason: String) {
@@ -63,7 +63,7 @@ actor PostgresSocket {
     waiter.take()?.continuation.resume()
   }
 
-  /// Closes it from any thread, which ends a read that waits.
+  /// Closes the socket from any thread, which ends a read that waits.
   nonisolated func cancel() {
     channel.eventLoop.execute { self.assumeIsolated { $0.close(because: "cancelled") } }
   }

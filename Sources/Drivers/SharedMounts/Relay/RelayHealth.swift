@@ -9,7 +9,8 @@ final class RelayHealth: Sendable {
   }
 
   private static let patience = Duration.seconds(2)
-  /// Not a `Mutex`: the optimiser of Swift 6.3 can reuse the ID of the thread that locks one across a suspension.
+  /// The lock is not a `Mutex`: the optimiser of Swift 6.3 can reuse the ID of the thread that locks one
+  /// across a suspension.
   private let state = NIOLockedValueBox(State())
 
   var obstacle: String? {

@@ -38,7 +38,7 @@ actor ServerConnection {
     unownedExecutor = socket.unownedExecutor
   }
 
-  /// Whether another client can use it.
+  /// Whether another client can use the connection.
   var isReusable: Bool {
     status == .idle && prepared.count < Self.statementLimit && socket.assumeIsolated { $0.isQuiet }
   }

@@ -113,7 +113,8 @@ actor ServerLogin {
     }
   }
 
-  /// Like libpq's `sslmode=prefer`: it encrypts if the server can, and does not verify the certificate.
+  /// Negotiates like libpq's `sslmode=prefer`: it encrypts if the server can, and does not verify the
+  /// certificate.
   private func negotiateTLS(on socket: PostgresSocket) async throws {
     await socket.send(frame: ByteBuffer(integer: PostgresMessage.tlsRequest))
     let answer = String(buffer: try await socket.read(byteCount: 1))

@@ -21,7 +21,8 @@ actor ServerPool {
   private var leased: Set<ObjectIdentifier> = []
   private var waiters: [(id: Int, continuation: CheckedContinuation<Bool, Never>)] = []
   private var lastWaiter = 0
-  /// Nil until the first login, which also creates the table of `CommitTokens`.
+  /// The server's last parameters, or nil until the first login, which also creates the table of
+  /// `CommitTokens`.
   private var lastParameters: [PostgresMessage]?
   private var isClosed = false
 

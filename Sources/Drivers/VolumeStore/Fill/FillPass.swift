@@ -25,7 +25,7 @@ struct FillPass: Sendable {
   private static let directoryAttributes = "%y:%T@:%m:%U:%G"
   private static let fileAttributes = directoryAttributes + ":%s"
 
-  /// It runs in the directory of the lists, and prints the number of files to copy.
+  /// The script runs in the directory of the lists, and prints the number of files to copy.
   private static let comparison = #"""
     order() { sort -z -T . "$@"; }
     paths() { cut -z -d ' ' -f 2- | order; }
@@ -170,7 +170,7 @@ struct FillPass: Sendable {
 
   // MARK: Changes
 
-  /// Runs it in `incoming`, with the lock.
+  /// Runs the program in `incoming`, with the lock.
   private func changing(_ program: Program) -> Program {
     var locked = program.filling(incoming)
     locked.command = ["flock", "--shared", "--no-fork", lock] + locked.command

@@ -17,7 +17,7 @@ struct RsyncError {
     self.number = number
   }
 
-  /// Nil if the next pass makes up for it, or if it only follows from another failure.
+  /// The failure, or nil if the next pass makes up for it, or if it only follows from another failure.
   func failure(isLive: Bool) -> VolumeError? {
     if number == EPIPE || isLive && Self.ofLiveFiles.contains(number) { return nil }
     if line.hasPrefix("rsync: [sender]") {
