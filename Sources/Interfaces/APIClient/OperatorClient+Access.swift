@@ -22,12 +22,12 @@ extension OperatorClient {
     try await document(JoinReply.self, Self.post("/v1/join", request))
   }
 
-  /// For nodes.
+  /// The membership, which only nodes ask for.
   public func membership() async throws(ClientError) -> NodeMembership {
     try await document(NodeMembership.self, Question("/v1/membership"))
   }
 
-  /// For workers. With another address than before, the worker moves to it.
+  /// Renews a worker's certificate. With another address than before, the worker moves to it.
   public func renewCertificate(address: String? = nil) async throws(ClientError) -> RenewedCertificate {
     try await document(
       RenewedCertificate.self, Self.post("/v1/certificate", RenewalRequest(address: address)))

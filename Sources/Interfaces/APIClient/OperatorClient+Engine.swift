@@ -9,7 +9,7 @@ import Synchronization
 /// Why the manager on one node did not do something with its Docker engine.
 public struct NodeFailure: Error, CustomStringConvertible {
   public let description: String
-  /// Nil when the manager did not answer.
+  /// The failure's code, or nil when the manager did not answer.
   public let code: FailureCode?
 
   public init(_ description: String, code: FailureCode? = nil) {
@@ -155,7 +155,7 @@ extension OperatorClient {
     do { try await reading } catch { throw NodeFailure(Self.reason(error, at: manager)) }
   }
 
-  /// None on a node without Docker.
+  /// The ended tasks; none on a node without Docker.
   public func endedTasks(
     ofStack stack: String?, sinceMilliseconds: Int64? = nil, at manager: Manager,
     withinSeconds limit: Int64 = 10

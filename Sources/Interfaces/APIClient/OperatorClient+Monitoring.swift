@@ -4,7 +4,7 @@ package import NIOCore
 
 /// The answers of all managers to one question.
 package struct NodeAnswers<Document: Sendable>: Sendable {
-  /// In the order of the managers.
+  /// The documents, in the order of the managers.
   package var documents: [Document] = []
   /// Why a manager gave none, by its name.
   package var failures: [String: String] = [:]

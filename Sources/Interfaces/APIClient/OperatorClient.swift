@@ -17,7 +17,7 @@ public final class OperatorClient: Sendable {
   public struct Configuration: Sendable {
     /// The cluster's identity; managers prove that they belong to it.
     public var cluster: String
-    /// In the order in which they are tried.
+    /// The managers, in the order in which they are tried.
     public var managers: [Manager]
     /// Certificates and key in PEM.
     public var authorityPEM: String
@@ -31,14 +31,14 @@ public final class OperatorClient: Sendable {
     public var silence = TimeAmount.seconds(10)
     /// Makes the client follow the cluster: when an answer lists other managers, it calls this and goes on with them.
     public var onManagers: (@Sendable ([Manager]) -> Void)?
-    /// For nodes that cannot be reached directly.
+    /// The gateways for nodes that cannot be reached directly.
     public var gateways: (any Gateways)?
     public var expiry: Expiry?
     /// Makes the client refuse to change a cluster below `FeatureLevel.minimum`: see `requireMinimumLevel`.
     public var requiresMinimumLevel = false
     fileprivate var isJoining = false
 
-    /// For a machine without a certificate.
+    /// The configuration for a machine without a certificate.
     ///
     /// - Parameter authorityPEM: nil accepts any server, to fetch the authority's certificate and nothing else.
     public static func joining(_ managers: [Manager], authorityPEM: String?, gateways: (any Gateways)? = nil)
@@ -75,15 +75,15 @@ public final class OperatorClient: Sendable {
   private let configured: [Manager]
   private let cluster: String
   private let expiry: Expiry?
-  /// One for each of the configuration's time-outs.
+  /// One client for each of the configuration's time-outs.
   private let clients: [HTTPClient]
-  /// The same for streams, which notice silence themselves.
+  /// The clients for streams, which notice silence themselves.
   private let streamClients: [HTTPClient]
   private let connectTimeouts: [TimeAmount]
-  /// Nil without gateways.
+  /// The routes, or nil without gateways.
   private let routes: Routes?
   let silence: TimeAmount
-  /// False once the cluster was seen at the minimum level.
+  /// Whether the level has to be checked. False once the cluster was seen at the minimum level.
   let needsLevelCheck: Atomic<Bool>
   /// Guards the manager that answered last, tried first next time.
   private let lastResponder: Mutex<String?>
@@ -322,7 +322,7 @@ extension OperatorClient {
     case settled(ByteBuffer)
     /// No other manager would say otherwise.
     case rejected(ClientError)
-    /// It was reached and cannot do it now.
+    /// The manager was reached and cannot do it now.
     case unable(String, FailureCode?)
     /// The manager may have received the request, and the outcome is unknown.
     case silent(String)
@@ -375,7 +375,7 @@ extension OperatorClient {
     }
   }
 
-  /// Only then is a retry with a longer timeout useful.
+  /// Whether no connection was made. Only then is a retry with a longer timeout useful.
   static func neverConnected(_ error: any Error) -> Bool {
     let timeouts: [HTTPClientError] = [.connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout]
     return error is NIOConnectionError || error is NodeFailure
@@ -466,7 +466,7 @@ extension OperatorClient {
     throw .noQuorum([.init(manager, reason)])
   }
 
-  /// The same from the first manager that can be reached.
+  /// Opens the response from the first manager that can be reached.
   func open(_ question: Question) async throws(ClientError) -> HTTPClientResponse.Body {
     var attempts: [ClientError.Attempt] = []
     for manager in inOrder {

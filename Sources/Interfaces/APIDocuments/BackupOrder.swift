@@ -4,7 +4,8 @@ public import Cluster
 public struct BackupOrder: Hashable, Codable, Sendable {
   public enum Action: String, Hashable, Codable, Sendable {
     case create, verify, cancel
-    /// Into a new database: `into`, by default `DATABASE-restored`. For a volume, into a directory beside it.
+    /// Restores into a new database: `into`, by default `DATABASE-restored`. For a volume, into a directory
+    /// beside it.
     case restore
     case restoreInPlace
     /// Replaces the data with that of `source`.
@@ -16,7 +17,7 @@ public struct BackupOrder: Hashable, Codable, Sendable {
   /// A database's name, `stack/volume`, or `ClusterBackup.name`.
   public var database: String
   public var action: Action
-  /// For `create`.
+  /// Whether `create` makes a full backup.
   public var full: Bool?
   public var startOver: Bool?
   /// For `verify` and the restores: the backup to begin with.
@@ -33,17 +34,19 @@ public struct BackupOrder: Hashable, Codable, Sendable {
   public var joint: Bool?
   /// For a volume's `restoreInPlace` on another `node`: connected volumes without a backup start empty.
   public var abandonData: Bool?
-  /// For `restore`.
+  /// The name of the new database, for `restore`.
   public var into: String?
   public var port: Int?
-  /// For `inherit`.
+  /// The histories for `inherit`.
   public var owners: [BackupHistories]?
-  /// For `copy`, which also takes the keys of the restores: a database of this cluster, or one in `repository`.
+  /// The source for `copy`, which also takes the keys of the restores: a database of this cluster, or one in
+  /// `repository`.
   public var source: String?
   public var repository: BackupSettings?
   /// For `copy`: statements to run on the data before it serves.
   public var sql: String?
-  /// For `copy` with `sql`: also copy the files of shared volumes, which the statements cannot anonymise.
+  /// Whether `copy` with `sql` also copies the files of shared volumes, which the statements cannot
+  /// anonymise.
   public var files: Bool?
 
   public init(database: String, action: Action) {
@@ -94,9 +97,9 @@ public struct BackupOrder: Hashable, Codable, Sendable {
 
 /// The histories that one cluster wrote into a database's repository. Property names are the JSON keys.
 public struct BackupHistories: Hashable, Codable, Sendable {
-  /// Empty if it is unknown.
+  /// The cluster's ID; empty if it is unknown.
   public var cluster: String
-  /// Newest first. The cluster may have begun others since.
+  /// The stanzas, newest first. The cluster may have begun others since.
   public var stanzas: [String]
 
   package init(_ owner: BackupOwner) {

@@ -30,7 +30,7 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   /// `STANZA/LABEL` of the backup that the last restore in place began with. For the cluster itself: of the newest
   /// export at its recovery, until it has stored its own.
   public var restoredFrom: String?
-  /// For people: how late the backup is, and what it waits for. Missing unless it is overdue.
+  /// How late the backup is and what it waits for, worded for people. Missing unless it is overdue.
   public var overdue: String?
   /// For a volume: the others with backups that a restore on another node takes along. Missing if there are none.
   public var connectedVolumes: [String]?
@@ -59,7 +59,7 @@ public struct BackupStatus: Hashable, Codable, Sendable {
     public var kind: Kind
     public var node: String
     public var startedMilliseconds: Int64
-    /// For people, such as `copying files: 40%`.
+    /// The progress for people, such as `copying files: 40%`.
     public var progress: String
 
     package init(id: UInt64, kind: Kind, node: String, startedMilliseconds: Int64, progress: String) {
@@ -149,13 +149,13 @@ public struct BackupStatus: Hashable, Codable, Sendable {
 /// `GET /v1/databases/NAME/backups` and `/v1/volumes/STACK/NAME/backups`: the content of the repository, read now. A
 /// volume's size is in `databaseBytes`, and its `postgresVersion` is empty.
 public struct BackupList: Hashable, Codable, Sendable {
-  /// Oldest first.
+  /// The backups, oldest first.
   public var backups: [Backup]
   /// One line for each stanza that cannot be read, or whose WAL cannot be listed.
   public var warnings: [String]
   /// The stanzas that the passphrase does not open.
   public var undecipherableStanzas: [String]?
-  /// For people: where to look instead. Only an empty list of exports has it.
+  /// A hint for people on where to look instead. Only an empty list of exports has it.
   public var hint: String?
 
   package init(backups: [Backup], warnings: [String], undecipherableStanzas: [String] = []) {
@@ -164,7 +164,7 @@ public struct BackupList: Hashable, Codable, Sendable {
     self.undecipherableStanzas = undecipherableStanzas
   }
 
-  /// With `own` set on each backup.
+  /// The list with `own` set on each backup.
   package func marking(_ owners: [BackupOwner]) -> BackupList {
     var list = self
     for (place, backup) in backups.enumerated() {
@@ -193,7 +193,7 @@ public struct BackupList: Hashable, Codable, Sendable {
     /// The size of this backup alone in the repository.
     public var storedBytes: UInt64
     public var postgresVersion: String
-    /// The cluster that wrote its stanza; missing if no backup there records it.
+    /// The cluster that wrote the backup's stanza; missing if no backup there records it.
     public var cluster: String?
     /// `STANZA/LABEL` of the backup that the stanza's data was last restored from.
     public var restoredFrom: String?
@@ -214,7 +214,7 @@ public struct BackupList: Hashable, Codable, Sendable {
     /// The time of the latest archived state. An older node gives that time as the restorable one.
     package var latestStateMilliseconds: Int64? { archivedUntilMilliseconds ?? restorableUntilMilliseconds }
 
-    /// As in `BackupStatus.restoredFrom`.
+    /// The name, as in `BackupStatus.restoredFrom`.
     package var name: String { "\(stanza)/\(label)" }
 
     package init(

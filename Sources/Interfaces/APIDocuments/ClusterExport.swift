@@ -6,7 +6,7 @@ internal import Timing
 public struct ClusterExport: Hashable, Codable, Sendable {
   public struct Settings: Hashable, Codable, Sendable {
     public var toleranceMilliseconds: UInt32
-    /// With their secrets.
+    /// The settings, with their secrets.
     public var values: [Setting]
 
     package init(_ settings: ClusterSettings) {
@@ -18,28 +18,28 @@ public struct ClusterExport: Hashable, Codable, Sendable {
   }
 
   public var appliedIndex: UInt64
-  /// Missing before version 0.5.0.
+  /// The cluster's settings; missing before version 0.5.0.
   public var settings: Settings?
   /// Only in an export that the cluster has stored itself: the settings of that backup, without passphrase and keys.
   public var backup: BackupSettings?
-  /// Missing if the cluster network is not enabled.
+  /// The network's settings; missing if the cluster network is not enabled.
   public var network: NetworkSettings?
   /// True if the cluster network uses WireGuard; otherwise missing.
   public var encrypted: Bool?
-  /// With the content of the secrets and configs that they define.
+  /// The stacks, with the content of the secrets and configs that they define.
   public var stacks: [Stack]
   /// The secrets and configs that no stack defines.
   public var secrets: [SecretDefinition]
   /// Earlier versions that services still mount, after a rollback.
   public var earlierSecrets: [SecretDefinition]
-  /// Those of `secrets` that are withheld from deployers. Missing if there are none.
+  /// The elements of `secrets` that are withheld from deployers. Missing if there are none.
   public var withheldSecrets: [SecretID]?
   /// The labels from `tercet node label`.
   public var labels: [LabelChange] = []
   /// The images that were pushed to the nodes or built on them. In a registry such a name may belong to
   /// somebody else.
   public var localImages: [String] = []
-  /// Missing if the cluster has several nodes, and before version 0.5.0.
+  /// The data that only this machine has; missing if the cluster has several nodes, and before version 0.5.0.
   public var soleCopies: SoleCopies?
   /// `State.restrictedOperators`, under the name of the cluster. Missing if there are none.
   public var restrictedOperators: [String: [String]]?
@@ -51,7 +51,8 @@ public struct ClusterExport: Hashable, Codable, Sendable {
   /// With `?sealed=1`: the export as JSON, encrypted by the manager for the cluster's authority. The other properties
   /// then hold only the names of the stacks, secrets, configs and histories, and the omissions.
   public var sealed: String?
-  /// For `POST /v1/export/receipt`, once the export is saved. Missing before version 0.5.0, and in a repository.
+  /// The receipt for `POST /v1/export/receipt`, once the export is saved. Missing before version 0.5.0, and
+  /// in a repository.
   public var receipt: ExportReceipt?
 
   package init(

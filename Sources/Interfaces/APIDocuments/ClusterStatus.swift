@@ -16,7 +16,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
   /// The nodes that only other managers hear, sorted; missing if there are none. Their tasks, servers and caches are
   /// unknown to this document.
   public var unheard: [String]?
-  /// Missing while no leader is known: nothing can be changed until there is one.
+  /// The leader; missing while no leader is known: nothing can be changed until there is one.
   public var leader: Leader?
   /// Raft's term.
   public var term: UInt64
@@ -24,37 +24,37 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
   public var commitIndex: UInt64
   /// Entries up to here are what this document shows.
   public var appliedIndex: UInt64
-  /// In the order of their identities.
+  /// The managers, in the order of their identities.
   public var managers: [Manager]
   /// The ID for the next manager that joins. It has never been used.
   public var nextManagerID: UInt64?
-  /// Sorted by name.
+  /// The nodes, sorted by name.
   public var nodes: [Node]
-  /// Sorted names.
+  /// The names of the stacks, sorted.
   public var stacks: [String]
-  /// Sorted by name.
+  /// The services, sorted by name.
   public var services: [Service]
-  /// Sorted by name.
+  /// The databases, sorted by name.
   public var databases: [DatabaseStatus]
-  /// Sorted by name.
+  /// The caches, sorted by name.
   public var caches: [CacheStatus]
-  /// Missing until the cluster network is enabled.
+  /// The network's status; missing until the cluster network is enabled.
   public var network: NetworkStatus?
-  /// Sorted by name. Older managers omit it.
+  /// The jobs, sorted by name. Older managers omit the key.
   public var jobs: [JobStatus]?
-  /// Sorted by stack. Older managers omit it.
+  /// The ingresses, sorted by stack. Older managers omit the key.
   public var ingresses: [IngressStatus]?
-  /// Sorted by name. Older managers omit it.
+  /// The certificates, sorted by name. Older managers omit the key.
   public var certificates: [CertificateStatus]?
-  /// Sorted by host and path. Older managers omit it.
+  /// The routes, sorted by host and path. Older managers omit the key.
   public var routes: [RouteStatus]?
-  /// Sorted by name. Older managers omit it.
+  /// The volumes, sorted by name. Older managers omit the key.
   public var volumes: [VolumeStatus]?
-  /// Sorted by name; missing if there are none. `volumes` lacks these.
+  /// The shared volumes, sorted by name; missing if there are none. `volumes` lacks them.
   public var sharedVolumes: [SharedVolumeStatus]?
   /// The moves that are running; missing if there are none.
   public var moves: [MoveStatus]?
-  /// Older managers omit it.
+  /// The operations. Older managers omit the key.
   public var operations: [OperationStatus]?
   /// The stacks that run no tasks until their data is restored, sorted; missing if there are none.
   public var heldStacks: [String]?
@@ -65,13 +65,15 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
   /// The same problems with their codes, each cause before its effects, and the advisory ones about slowness.
   /// Older managers omit it.
   public var problemDetails: [ProblemDetail]?
-  /// Missing if no service has a route, a published port or an uptime check. Older managers omit it.
+  /// The verdict for visitors; missing if no service has a route, a published port or an uptime check. Older
+  /// managers omit it.
   public var visitors: VisitorStatus?
-  /// Older managers omit it.
+  /// The cluster's redundancy. Older managers omit the key.
   public var redundancy: Redundancy?
   /// The cluster's backup of itself; missing while that is disabled.
   public var clusterBackup: BackupStatus?
-  /// Missing for a cluster with neither stacks nor a backup. Older managers omit it.
+  /// The cluster's recoverability; missing for a cluster with neither stacks nor a backup. Older managers
+  /// omit it.
   public var recoverability: Recoverability?
 
   package init(
@@ -136,9 +138,10 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
 
     public var name: String
     public var zone: String
-    /// Heard from by the answering manager within the time after which a node counts as lost.
+    /// Whether the answering manager has heard from this one within the time after which a node counts as
+    /// lost.
     public var reachable: Bool
-    /// As it last reported; missing before it ever did.
+    /// The applied index, as the manager last reported it; missing before it ever did.
     public var appliedIndex: UInt64?
     /// Why a running manager does not participate, and the remedy; missing if no problem is known.
     public var diagnostic: String?
@@ -148,7 +151,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
     public var part: Part?
     /// True for a learner that has finished joining, because of two managers only one votes; otherwise missing.
     public var awaitsThirdManager: Bool?
-    /// Missing for the founding managers: see their nodes' addresses.
+    /// The manager's address; missing for the founding managers: see their nodes' addresses.
     public var address: String?
 
     package var isJoining: Bool { part == .learner && awaitsThirdManager != true }
@@ -197,16 +200,16 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
     public var address: String
     public var availability: Availability
     public var health: Health
-    /// Since its last report arrived; missing when none has.
+    /// The time since the node's last report arrived; missing when none has.
     public var reportAgeMilliseconds: Int?
     /// The problems that the node reports.
     public var problems: [String]
     public var version: String
-    /// Whether its probe reaches the outside; missing without a probe or a recent report.
+    /// Whether the node's probe reaches the outside; missing without a probe or a recent report.
     public var reachesOutside: Bool?
     /// True for a worker; missing for a manager.
     public var isWorker: Bool?
-    /// True if its manager was removed; otherwise missing.
+    /// True if the node's manager was removed; otherwise missing.
     public var removed: Bool?
 
     package init(
@@ -225,7 +228,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
   }
 
   public struct Service: Hashable, Codable, Sendable {
-    /// `stack/service`.
+    /// The name, as `stack/service`.
     public var name: String
     public var desired: Int
     /// Ready tasks, of any revision.
@@ -236,9 +239,9 @@ public struct ClusterStatus: Hashable, Codable, Sendable, ViewDocument {
     public var orphans: Int?
     /// Nothing is left to do: see `ServiceStatus.converged`.
     public var converged: Bool
-    /// Missing when the service never changed.
+    /// The last rollout; missing when the service never changed.
     public var rollout: RolloutStatus?
-    /// Missing when the service may run on any node.
+    /// The service's pin; missing when the service may run on any node.
     public var pin: PinStatus?
 
     private enum CodingKeys: String, CodingKey {

@@ -3,7 +3,7 @@ public struct DatabaseLogLine: TimedLine {
   public var node: String
   /// The further lines of an entry have the time of its first line.
   public var wallClockMilliseconds: Int64
-  /// Without the time at its start.
+  /// The line's text, without the time at its start.
   public var text: String
 
   public init(node: String, wallClockMilliseconds: Int64, text: String) {

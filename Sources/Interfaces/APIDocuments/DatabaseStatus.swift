@@ -17,7 +17,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var stack: String
   /// The zones that are to hold a copy, the preferred primary's first.
   public var zones: [String]
-  /// The port of its servers. Older managers omit it.
+  /// The port of the database's servers. Older managers omit it.
   public var port: Int?
   public var mode: Mode
   /// The mode in words, with the nodes' names.
@@ -26,7 +26,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var primary: String?
   /// The node that follows, or is to.
   public var secondary: String?
-  /// Rises with each step.
+  /// The epoch rises with each step.
   public var epoch: UInt64
   /// Whether the primary takes writes. False also when a stale answer cannot rule out that it was replaced.
   public var writable: Bool
@@ -34,9 +34,10 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var primaryUnheard: Bool?
   /// Whether every acknowledged commit is on two nodes, and the secondary can be promoted.
   public var replicated: Bool
-  /// True while it names two zones and the cluster has one manager; otherwise missing.
+  /// True while the database names two zones and the cluster has one manager; otherwise missing.
   public var awaitsSecondMachine: Bool?
-  /// Missing unless it has yet to leave a removed node, or a zone that is not in `zones`.
+  /// The relocation; missing unless the database has yet to leave a removed node, or a zone that is not in
+  /// `zones`.
   public var relocation: Relocation?
   /// The nodes' servers, as the nodes last reported; sorted by node.
   public var servers: [Server]
@@ -57,7 +58,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var setupFailure: String?
   /// The restart or reinitialization in progress; missing when there is none.
   public var request: Request?
-  /// Missing for a database without `backup:`.
+  /// The status of the backups; missing for a database without `backup:`.
   public var backup: BackupStatus?
   /// The copy that is replacing its data, and the last copy or restore that has ended; with or without `backup:`.
   public var runningCopy: BackupStatus.Run?
@@ -84,13 +85,13 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     self.request = request
   }
 
-  /// Whether it lacks something while it is not replicated.
+  /// Whether the database lacks something while it is not replicated.
   package var expectsSecondary: Bool { zones.count > 1 && awaitsSecondMachine != true }
 
   public struct Relocation: Hashable, Codable, Sendable {
-    /// The nodes that it leaves.
+    /// The nodes that the database leaves.
     public var nodes: [String]
-    /// The reason why it cannot, with the remedy; missing while it proceeds.
+    /// The reason why the database cannot relocate, with the remedy; missing while it proceeds.
     public var obstacle: String?
 
     package init(nodes: [String], obstacle: String? = nil) {
@@ -204,7 +205,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     public var role: Role
     /// Postgres' timeline; missing without data.
     public var timeline: UInt64?
-    /// The end of what it wrote or replayed, such as `16/B374D848`; missing while it does not run.
+    /// The end of what the server wrote or replayed, such as `16/B374D848`; missing while it does not run.
     public var position: String?
     /// Bytes of the primary's WAL that a standby has not replayed; missing when the primary is not known.
     public var lagBytes: UInt64?
@@ -218,7 +219,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     public var pendingRestart: [String]?
     /// The node's messages about this server, a line each.
     public var warnings: [String]?
-    /// The major version of its data; missing without data.
+    /// The major version of the server's data; missing without data.
     public var version: Int?
     /// The major versions whose programs its node has.
     public var installedVersions: [Int]?

@@ -5,7 +5,7 @@ public import Cluster
 public struct EndingBackup: Hashable, Sendable {
   public enum Subject: Hashable, Sendable {
     case database(String)
-    /// By its key in the stack file.
+    /// A volume, by its key in the stack file.
     case volume(String)
   }
 
@@ -22,7 +22,7 @@ public struct EndingBackup: Hashable, Sendable {
     }
   }
 
-  /// Such as `the backups of database shop`.
+  /// The title, such as `the backups of database shop`.
   public var title: String {
     if case .database = subject {
       "the backups of database \(name)"
@@ -31,10 +31,10 @@ public struct EndingBackup: Hashable, Sendable {
     }
   }
 
-  /// For a change that has not been made.
+  /// The message for a change that has not been made.
   public var forecast: String { "\(title) would end, because \(reason)" }
 
-  /// For a change that has been made.
+  /// The warning for a change that has been made.
   public var warning: DeployWarning {
     DeployWarning(.requestedRemoval, "\(title) have ended, because \(reason); the existing backups stay")
   }

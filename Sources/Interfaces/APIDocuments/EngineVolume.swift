@@ -3,16 +3,17 @@
 public struct EngineVolume: Hashable, Codable, Sendable {
   public var source: String
   public var node: String
-  /// The stack that it belongs to, which may be removed; missing if no stack has created it or shares its prefix.
+  /// The stack that the volume belongs to, which may be removed; missing if no stack has created it or shares
+  /// its prefix.
   public var stack: String?
-  /// The services that mount it, as in `VolumeList.Volume`.
+  /// The services that mount the volume, as in `VolumeList.Volume`.
   public var writers: [String] = []
   public var readers: [String] = []
-  /// True if nothing shows that the cluster has used it on this node. Such a volume is never deleted.
+  /// True if nothing shows that the cluster has used the volume on this node. Such a volume is never deleted.
   public var isForeign = false
   /// The device or the server that has its files, which stay when the volume is deleted; missing for a plain volume.
   public var device: String?
-  /// Why it cannot be deleted.
+  /// Why the volume cannot be deleted.
   public var obstacle: String?
   /// True if the obstacle is a container of the cluster that is being removed.
   public var awaitsContainers = false

@@ -11,7 +11,7 @@ public struct FailedRequestPage: Hashable, Codable, Sendable {
   /// The route's parameters.
   public struct Query: Hashable, Sendable {
     public var kind: Kind
-    /// Only so many of the last records.
+    /// Selects only so many of the last records.
     public var tail: Int?
     public var sinceMilliseconds: Int64?
     /// An earlier page's `next`. It replaces `tail`.
@@ -52,18 +52,20 @@ public struct FailedRequest: Hashable, Codable, Sendable {
   public var wallClockMilliseconds: Int64
   /// The node whose HAProxy has seen the failure.
   public var node: String
-  /// As `stack/service`. Only `tercet logs STACK` adds it.
+  /// The service, as `stack/service`. Only `tercet logs STACK` adds it.
   public var service: String?
   public var cause: Cause
   /// The cause in words.
   public var message: String
   public var method = ""
   public var host = ""
-  /// Without the query string. As in the method and the host, all but printable ASCII is percent-encoded.
+  /// The path, without the query string. As in the method and the host, all but printable ASCII is
+  /// percent-encoded.
   public var path = ""
-  /// Missing if no response has begun.
+  /// The response's status; missing if no response has begun.
   public var status: Int?
-  /// As `TaskStatus.id`; missing if the request has reached no task, or HAProxy does not say which.
+  /// The task, as in `TaskStatus.id`; missing if the request has reached no task, or HAProxy does not say
+  /// which.
   public var task: String?
   /// For a slow request, the time until the response's header.
   public var durationMilliseconds = 0

@@ -16,12 +16,12 @@ package enum HostProgram: String, CaseIterable, Sendable {
     package let title: String
     package let duty: Duty
     package let feature: String
-    /// Debian's; none if only its makers have it.
+    /// Debian's packages; none if only the program's makers have one.
     package let packages: [String]
     /// A machine with this on its search path has the program, from whichever source. Nil for a server that has a
     /// section in tercetd.yaml.
     package let command: String?
-    /// Nil if its version is not checked.
+    /// The tested versions, or nil if the program's version is not checked.
     let tested: (oldest: String, newest: String)?
 
     fileprivate init(

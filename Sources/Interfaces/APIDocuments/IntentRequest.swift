@@ -5,7 +5,7 @@ public import Cluster
 /// The request's identity makes it safe to send again, to the same or another manager, until an answer comes:
 /// the intent is applied once, and the answer is the same.
 public struct IntentRequest: Hashable, Codable, Sendable {
-  /// 32 hexadecimal digits, drawn at random by the client for each new intent.
+  /// The request's ID: 32 hexadecimal digits, drawn at random by the client for each new intent.
   public var requestID: RequestID
   public var intent: OperatorIntent
   /// Whether a deploy or a rollback may end a route's protection. The key `prune` may be missing.
@@ -45,11 +45,11 @@ public struct IntentRequest: Hashable, Codable, Sendable {
 /// The answer to an intent that was applied, now or before.
 public struct IntentReply: Hashable, Codable, Sendable {
   public enum Outcome: OpenEnum {
-    /// It is in force. Status 200.
+    /// The intent is in force. Status 200.
     case accepted
     /// There was nothing to change. Status 200.
     case unchanged
-    /// Status 409.
+    /// The intent was refused. Status 409.
     case refused
     case unrecognized(String)
 
@@ -58,14 +58,14 @@ public struct IntentReply: Hashable, Codable, Sendable {
     ]
   }
 
-  /// The entry that carried it.
+  /// The entry that carried the intent.
   public var index: UInt64
   public var outcome: Outcome
-  /// Why it was refused.
+  /// Why the intent was refused.
   public var reason: String?
-  /// It had been applied before, at `index`.
+  /// Whether the intent had been applied before, at `index`.
   public var repeated: Bool
-  /// Missing if there are none.
+  /// The warnings; missing if there are none.
   public var warnings: [String]?
 
   package init(_ applied: Applied) {
@@ -90,7 +90,7 @@ extension RequestID {
     self.init(high: high, low: low)
   }
 
-  /// 32 lowercase hexadecimal digits.
+  /// The ID as 32 lowercase hexadecimal digits.
   public var hexadecimal: String {
     [high, low].map { half in
       let digits = String(half, radix: 16)

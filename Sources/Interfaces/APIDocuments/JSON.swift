@@ -4,7 +4,7 @@ import Foundation
 
 /// How documents are written and read, alike in all servers and in the client.
 public enum JSON {
-  /// One line; keys are sorted, so that equal documents are equal bytes.
+  /// The document as one line; keys are sorted, so that equal documents are equal bytes.
   public static func text(_ document: some Encodable) -> String {
     String(decoding: data(document), as: UTF8.self)
   }

@@ -1,21 +1,21 @@
 /// An anonymous volume that a task has written to, and that a node keeps without a container. Property names are the JSON
 /// keys.
 public struct KeptAnonymousVolume: Hashable, Codable, Sendable {
-  /// Docker's name for it.
+  /// Docker's name for the volume.
   public var name: String
-  /// As `stack/service`; the service may be removed.
+  /// The volume's service, as `stack/service`; the service may be removed.
   public var service: String
   public var slot: Int
   /// The path in the container.
   public var target: String
   public var node: String
-  /// Its directory on the node.
+  /// The volume's directory on the node.
   public var path: String
-  /// When its container was removed, since 1970.
+  /// When the volume's container was removed, since 1970.
   public var keptMilliseconds: Int64
-  /// On the disk; missing if it was not measured in time.
+  /// The size on the disk; missing if it was not measured in time.
   public var bytes: UInt64?
-  /// Why it cannot be deleted.
+  /// Why the volume cannot be deleted.
   public var obstacle: String?
 
   package init(

@@ -12,13 +12,13 @@ public struct LogLine: TimedLine {
     ]
   }
 
-  /// As `stack/service`. Only the lines of a whole stack have it.
+  /// The service, as `stack/service`. Only the lines of a whole stack have it.
   public var service: String?
   public var task: TaskID
   public var slot: Int
   public var node: String
   public var stream: Stream
-  /// Milliseconds since 1970 by the engine's clock.
+  /// The line's time, in milliseconds since 1970 by the engine's clock.
   public var wallClockMilliseconds: Int64
   public var text: String
 

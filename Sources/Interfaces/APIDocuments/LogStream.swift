@@ -12,7 +12,7 @@ public protocol TimedLine: Hashable, Codable, Sendable {
   /// The bytes of `JSON.text(self)`.
   var json: [UInt8] { get }
 
-  /// Nil unless the bytes have exactly the form of `json`.
+  /// Returns nil unless the bytes have exactly the form of `json`.
   init?(exactJSON: [UInt8])
 }
 
@@ -55,7 +55,7 @@ public struct LogRange: Hashable, Sendable {
   /// The number of last lines of each container, or of last entries of a database's server; nil for all.
   public var tail: Int?
   public var sinceMilliseconds: Int64?
-  /// Inclusive.
+  /// The end of the range, inclusive.
   public var untilMilliseconds: Int64?
   public var follows: Bool
 

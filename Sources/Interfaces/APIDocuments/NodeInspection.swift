@@ -2,7 +2,7 @@
 public struct NodeInspection: Hashable, Codable, Sendable {
   public var node: String
   public var version: String
-  /// Changes with each boot of the machine.
+  /// A value that changes with each boot of the machine.
   public var boot: String
   /// The wall clock when the answer was made, in milliseconds since 1970.
   public var clockMilliseconds: Int64 = 0
@@ -13,13 +13,13 @@ public struct NodeInspection: Hashable, Codable, Sendable {
   public var renewalSeconds: Int?
   /// The settings that the cluster or the node's file sets. Missing before version 0.5.0.
   public var settings: [NodeSetting]?
-  /// Missing unless the request has `programs=1`.
+  /// The programs' versions; missing unless the request has `programs=1`.
   public var programs: [ProgramVersion]?
   /// The programs that run replaced files, apart from Postgres. Missing like `programs`.
   public var restartsDue: [DueRestart]?
-  /// The programs that its duties may need, apart from the servers. Missing like `programs`.
+  /// The programs that the node's duties may need, apart from the servers. Missing like `programs`.
   public var helpers: [Helper]?
-  /// Those of them that the cluster uses now. Missing like `programs`.
+  /// The helpers that the cluster uses now. Missing like `programs`.
   public var needs: [ProgramNeed]?
   /// Why the node could not mount a shared volume, as `CAUSE; REMEDY`. Missing if it could, and like `programs`.
   public var mountObstacle: String?
@@ -27,14 +27,14 @@ public struct NodeInspection: Hashable, Codable, Sendable {
   public var disks: [NodeMonitoring.Disk] = []
   public var syncs: [Sync] = []
   public var links: [Link] = []
-  /// Also missing if the machine makes none.
+  /// The machine's unattended upgrades; also missing if the machine makes none.
   public var unattendedUpgrades: UnattendedUpgrades?
 
   public struct Helper: Hashable, Codable, Sendable {
-    /// Such as `restic`.
+    /// The program's name, such as `restic`.
     public var name: String
     public var isInstalled: Bool
-    /// Missing if it is unknown, or not checked.
+    /// The version; missing if it is unknown, or not checked.
     public var version: String?
 
     package init(_ program: HostProgram, isInstalled: Bool, version: String? = nil) {

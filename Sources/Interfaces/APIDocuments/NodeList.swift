@@ -8,7 +8,7 @@ public struct NodeList: Hashable, Codable, Sendable, ViewDocument {
   public var unconfirmedMilliseconds: Int
   /// The feature level that all managers support.
   public var featureLevel: UInt64
-  /// Sorted by name.
+  /// The nodes, sorted by name.
   public var nodes: [Node]
 
   public struct Node: Hashable, Codable, Sendable {
@@ -21,16 +21,17 @@ public struct NodeList: Hashable, Codable, Sendable, ViewDocument {
     public var runsContainers: Bool
     /// Tasks that are placed on it and not done.
     public var tasks: Int
-    /// From its configuration and from `tercet node label`.
+    /// The labels from the node's configuration and from `tercet node label`.
     public var labels: [String: String]
     public var version: String
     /// True for a worker; missing for a manager.
     public var isWorker: Bool?
-    /// As in `node.platform.arch`, such as `x86_64`; missing from earlier releases.
+    /// The architecture, as in `node.platform.arch`, such as `x86_64`; missing from earlier releases.
     public var architecture: String?
-    /// Missing from earlier releases.
+    /// Whether the node runs databases; missing from earlier releases.
     public var runsDatabases: Bool?
-    /// Only in `tercet node ls --json`, which asks each node; missing if the node does not say.
+    /// The programs' versions, present only in `tercet node ls --json`, which asks each node; missing if the
+    /// node does not say.
     public var programs: [ProgramVersion]?
   }
 

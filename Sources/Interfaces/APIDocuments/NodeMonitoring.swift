@@ -4,7 +4,7 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   public var node: String
   public var zone: String
   public var hasQuorum = false
-  /// Missing before version 0.5.0.
+  /// Whether the manager leads; missing before version 0.5.0.
   public var isLeader: Bool?
   /// The receivers in the manager's own tercetd.yaml, such as `webhook`. Missing on a worker, and before version 0.5.0.
   public var fileReceivers: [String]?
@@ -17,13 +17,14 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   public var disks: [Disk] = []
   /// The earlier end of the manager's certificate and its authority's.
   public var certificateExpiresMilliseconds: Int64?
-  /// Missing before version 0.5.0.
+  /// The expiry of the authority's certificate; missing before version 0.5.0.
   public var authorityExpiresMilliseconds: Int64?
   /// Open alerts, and those resolved within the last day; oldest first.
   public var alerts: [Alert] = []
   /// How long an outage that has no alert yet has lasted. Missing without one, and from older managers.
   public var outageMilliseconds: Int64?
-  /// Of the services whose tasks on this node have answered within the last 20 s. Missing from older nodes.
+  /// The responses of the services whose tasks on this node have answered within the last 20 s. Missing from
+  /// older nodes.
   public var responses: [Responses]?
   /// The managers that have told this one that they cannot start, or have halted.
   public var refusedStores: [RefusedStore]?
@@ -47,7 +48,7 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     }
 
     public var id: String
-    /// Such as `webhook`.
+    /// The receiver, such as `webhook`.
     public var receiver: String
     /// The manager whose turn it is.
     public var manager: String
@@ -62,10 +63,10 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
 
   /// The latest result of one uptime check from this node.
   public struct Probe: Hashable, Codable, Sendable {
-    /// `stack/service`.
+    /// The service, as `stack/service`.
     public var service: String
     public var name: String
-    /// Without its query.
+    /// The URL, without its query.
     public var url: String
     /// Why the last two attempts failed; missing while the URL is up.
     public var failure: String?
@@ -74,7 +75,7 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     public var isNew = false
     /// True if no label asks for it: the node has requested a route from its own HAProxy.
     public var isRoute: Bool?
-    /// Until the response's header, on a new connection; missing while the URL is down.
+    /// The time until the response's header, on a new connection; missing while the URL is down.
     public var latencyMilliseconds: Int?
     public var certificateExpiresMilliseconds: Int64?
 
@@ -89,9 +90,9 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
   public struct Responses: Hashable, Codable, Sendable {
     public var service: String
     public var count: UInt64
-    /// Those with a status of 500 or more.
+    /// The responses with a status of 500 or more.
     public var errors: UInt64
-    /// Of the newest.
+    /// The age of the newest response.
     public var ageMilliseconds: Int64
 
     package init(service: String, count: UInt64, errors: UInt64, ageMilliseconds: Int64) {
@@ -134,7 +135,7 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     public var use: String
     public var freeBytes: UInt64
     public var sizeBytes: UInt64
-    /// Both are missing if the file system has no fixed number of inodes, and from older nodes.
+    /// Both counts are missing if the file system has no fixed number of inodes, and from older nodes.
     public var freeInodes: UInt64?
     public var inodes: UInt64?
 
@@ -144,10 +145,10 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
       self.sizeBytes = sizeBytes
     }
 
-    /// The free part of its space or of its inodes, whichever is less.
+    /// The free part of the disk's space or of its inodes, whichever is less.
     package var freeShare: Double { min(freeSpaceShare, freeInodeShare) }
 
-    /// Such as `12 of 6400 inodes`; nil unless inodes are scarcer than space.
+    /// A text such as `12 of 6400 inodes`; nil unless inodes are scarcer than space.
     package var scarceInodes: String? {
       freeInodeShare < freeSpaceShare ? "\(freeInodes ?? 0) of \(inodes ?? 0) inodes" : nil
     }
@@ -163,11 +164,11 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
 
 /// One incident. Property names are the JSON keys.
 public struct Alert: Hashable, Codable, Sendable {
-  /// 32 hexadecimal digits.
+  /// The alert's ID: 32 hexadecimal digits.
   public var id: String
   /// The subject, such as `node:a` or `backup:shop`. It has one open alert at a time.
   public var key: String
-  /// Such as `node_lost` or `failover`; deploy/docs/monitoring.md lists them.
+  /// The alert's kind, such as `node_lost` or `failover`; deploy/docs/monitoring.md lists them.
   public var kind: String
   public var summary: String
   public var startedMilliseconds: Int64
@@ -175,9 +176,10 @@ public struct Alert: Hashable, Codable, Sendable {
   /// The notices that are done with, such as `webhook:firing` and `sentry:resolved`; sorted. See also `skippedMark`
   /// and `droppedMark`.
   public var sent: [String] = []
-  /// The worst of its problems when it opened. This key and the following ones are missing from older managers.
+  /// The worst of the alert's problems when it opened. This key and the following ones are missing from older
+  /// managers.
   public var severity: ProblemSeverity?
-  /// For people.
+  /// The next step, for people.
   public var nextStep: String?
   /// The keys of the incident's other problems, which open no alerts of their own; sorted.
   public var related: [String]?

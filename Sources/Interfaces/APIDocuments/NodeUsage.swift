@@ -21,14 +21,14 @@ public struct NodeUsage: Hashable, Codable, Sendable {
 
   public struct Task: Hashable, Codable, Sendable {
     public var id: String
-    /// `stack/service`.
+    /// The service, as `stack/service`.
     public var service: String
     public var slot: Int
-    /// Since the container started.
+    /// The CPU time since the container started.
     public var cpuNanoseconds: UInt64 = 0
-    /// In billionths of a core; missing without a limit.
+    /// The CPU limit, in billionths of a core; missing without a limit.
     public var cpuLimit: Int64?
-    /// Without page cache that can be reclaimed, as in `docker stats`.
+    /// The memory in use, without page cache that can be reclaimed, as in `docker stats`.
     public var memoryBytes: UInt64 = 0
     public var memoryLimitBytes: Int64?
 
@@ -50,7 +50,8 @@ public struct NodeUsage: Hashable, Codable, Sendable {
     /// The mean time to the response's header of the latest responses, at most 5 s of them, that have passed
     /// this node; missing before the first.
     public var responseMilliseconds: Int?
-    /// Without streams, uploads and 503s. This key and the next are missing from version 0.6.0.
+    /// The response times, without streams, uploads and 503s. This key and the next are missing from version
+    /// 0.6.0.
     public var responseTimes: ResponseTimes? = ResponseTimes()
     /// The requests that wait for their response's header now.
     public var requestsInFlight: Int? = 0
@@ -72,11 +73,11 @@ public struct NodeUsage: Hashable, Codable, Sendable {
     public var requests: UInt64 = 0
     /// Responses with a status of 500 or more.
     public var errors: UInt64 = 0
-    /// As in `Service`.
+    /// The response time, as in `Service`.
     public var responseMilliseconds = 0
-    /// Missing if no response was timed.
+    /// The response times; missing if no response was timed.
     public var responseTimes: ResponseTimes?
-    /// At the interval's end; missing if there were none.
+    /// The requests in flight at the interval's end; missing if there were none.
     public var requestsInFlight: Int?
 
     package init(service: String, startMilliseconds: Int64) {

@@ -3,19 +3,19 @@ internal import Timing
 
 /// An operation that is under way: see `ClusterOperation`. Property names are the JSON keys.
 public struct OperationStatus: Hashable, Codable, Sendable {
-  /// Such as `volume-move:shop/zeo:812`.
+  /// The operation's ID, such as `volume-move:shop/zeo:812`.
   public var id: String
-  /// Later versions may add kinds.
+  /// The operation's kind. Later versions may add kinds.
   public var kind: String
   public var subject: String
-  /// For people, as are `phase` and `claims`.
+  /// The summary is worded for people, as are `phase` and `claims`.
   public var summary: String
   public var phase: String
   public var claims: [String]
   public var nodes: [String]
-  /// Who began it; missing if the history does not say.
+  /// Who began the operation; missing if the history does not say.
   public var owner: String?
-  /// Until the time limit of its phase; missing if that has none.
+  /// The time until the limit of the operation's phase; missing if that has none.
   public var remainingSeconds: Int?
   public var stopsServices: Bool
   /// A drain of one of its nodes waits for it.
@@ -37,7 +37,7 @@ public struct OperationStatus: Hashable, Codable, Sendable {
     cancellable = operation.isCancellable
   }
 
-  /// Nil for a kind of a later version.
+  /// The operation's kind, or nil for a kind of a later version.
   package var knownKind: ClusterOperation.Kind? { ClusterOperation.Kind(rawValue: kind) }
 }
 
@@ -46,9 +46,9 @@ public struct OperationList: Hashable, Codable, Sendable {
   /// How an operation has ended.
   public struct Ended: Hashable, Codable, Sendable {
     public var id: String
-    /// Missing if the cluster has no record of it.
+    /// Whether the operation has succeeded; missing if the cluster has no record of it.
     public var succeeded: Bool?
-    /// For people.
+    /// The result, for people.
     public var message: String
 
     package init(id: String, succeeded: Bool?, message: String) {
@@ -75,7 +75,7 @@ public struct OperationCancellation: Hashable, Sendable {
   package let id: ClusterOperation.ID
   let intent: Intent
 
-  /// Nil if that kind cannot be cancelled.
+  /// Returns nil if that kind cannot be cancelled.
   public init?(_ id: ClusterOperation.ID) {
     guard let intent = id.cancellation else { return nil }
     self.id = id

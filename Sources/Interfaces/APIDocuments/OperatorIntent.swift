@@ -142,7 +142,7 @@ public enum OperatorIntent: Hashable, Sendable {
     }
   }
 
-  /// As it goes into the log.
+  /// The intent, as it goes into the log.
   public var intent: Intent {
     switch self {
     case .deploy(let stack): .deploy(stack)

@@ -7,7 +7,7 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var refusal: String?
   /// Services with tasks that no node can take, then databases with a zone that has no node for them.
   public var unplaceable: [Finding]
-  /// One for each zone, sorted.
+  /// One forecast for each zone, sorted.
   public var zoneLoss: [ZoneLoss]
   /// Volumes of which tasks would see different copies, or that keep a service from starting; missing if there are none.
   public var volumeWarnings: [String]?
@@ -19,7 +19,7 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var routeWarnings: [String]?
   /// The routes' protections that the deploy would end, for which it needs `--prune`; missing if there are none.
   public var opening: String?
-  /// Those that the stack declares or mounts, sorted by name; missing if there are none.
+  /// The shared volumes that the stack declares or mounts, sorted by name; missing if there are none.
   public var sharedVolumes: [Sharing]?
   /// The local volumes that stop a service in `zoneLoss`, and could have `x-shared`; sorted. Missing if there are none.
   public var shareableVolumes: [String]?
@@ -27,7 +27,7 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   public var updates: [String]?
   /// The jobs that would get a run, as `stack/service`; sorted. Missing if there are none.
   public var runs: [String]?
-  /// Sorted by service; missing if there is none.
+  /// The downtimes, sorted by service; missing if there is none.
   public var downtime: [Downtime]?
 
   package init(refusal: String? = nil, unplaceable: [Finding] = [], zoneLoss: [ZoneLoss] = []) {
@@ -47,7 +47,7 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
     }
 
     public var kind: Kind
-    /// Without the stack's name.
+    /// The name, without the stack's name.
     public var name: String
     public var reason: String
 
@@ -60,11 +60,11 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
 
   /// An interruption that the deploy would cause.
   public struct Downtime: Hashable, Codable, Sendable {
-    /// `stack/service`.
+    /// The service, as `stack/service`.
     public var service: String
     /// The published port that is down although a task serves; missing if all tasks stop.
     public var port: Int?
-    /// With the remedy, if there is one.
+    /// The reason, with the remedy, if there is one.
     public var reason: String
 
     package init(service: String, port: Int?, reason: String) {
@@ -76,13 +76,13 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
 
   /// A shared volume as the deploy would leave it.
   public struct Sharing: Hashable, Codable, Sendable {
-    /// `stack/volume`.
+    /// The name, as `stack/volume`.
     public var name: String
     public var source: String
     public var database: String
-    /// Whether its database has `backup`.
+    /// Whether the volume's database has `backup`.
     public var backedUp = false
-    /// Whether the database has yet to get its files.
+    /// Whether the database has yet to get the volume's files.
     public var isNew = false
     /// The node whose local files would be copied; missing if there is nothing to copy.
     public var copiedFrom: String?
@@ -100,7 +100,7 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
 
   public struct ZoneLoss: Hashable, Codable, Sendable {
     public var zone: String
-    /// Down until the zone returns.
+    /// The services and databases that are down until the zone returns.
     public var stops: [Finding]
     /// Services that are down until a task has started in another zone.
     public var restarts: [String]

@@ -6,7 +6,7 @@ public enum ProblemSeverity: OpenEnum {
   case critical
   /// A part has failed, or a safeguard is missing.
   case warning
-  /// The status shows it, but no command fails or waits because of it.
+  /// The status shows the problem, but no command fails or waits because of it.
   case advice
   case unrecognized(String)
 

@@ -2,11 +2,11 @@ package import Cluster
 
 /// A program that a stack or the cluster needs on each node with that program's duty. Property names are the JSON keys.
 public struct ProgramNeed: Hashable, Codable, Sendable {
-  /// As in `NodeInspection.Helper`.
+  /// The program, as in `NodeInspection.Helper`.
   public var program: String
-  /// Such as `the backups of database shop`.
+  /// The feature that needs the program, such as `the backups of database shop`.
   public var feature: String
-  /// Missing if any version does.
+  /// The oldest version that suffices; missing if any version does.
   public var minimumVersion: String?
 
   package init(_ program: HostProgram, from minimumVersion: String? = nil, for feature: String) {
@@ -22,12 +22,13 @@ public struct ProgramNeed: Hashable, Codable, Sendable {
       + (stack.certificates ?? []).compactMap { of($0) } + ofRoutes(in: stack)
   }
 
-  /// It depends on the cluster which nodes have this need, so `all(of:inZone:)` lacks it: see `PlacementForecast.Sharing`.
+  /// The need of a shared volume. It depends on the cluster which nodes have this need, so `all(of:inZone:)`
+  /// lacks it: see `PlacementForecast.Sharing`.
   package static func sharedVolume(_ name: String) -> Self {
     Self(.juicefs, for: "the shared volume \(name)")
   }
 
-  /// For the node that has the local files.
+  /// The need for the node that has the local files.
   package static func copy(intoSharedVolume name: String) -> Self {
     Self(.rsync, for: "the copy into shared volume \(name)")
   }

@@ -2,7 +2,7 @@
 public struct ProgramVersion: Hashable, Codable, Sendable {
   /// `docker`, `haproxy`, `varnish`, `postgres`, `pgbackrest`, `lego`, `restic` or `juicefs`.
   public var name: String
-  /// Its numbers, such as `20.10.24`; missing if there is an `error`.
+  /// The version's numbers, such as `20.10.24`; missing if there is an `error`.
   public var version: String?
   /// The version that a restart would run; missing unless it differs.
   public var installedVersion: String?
@@ -10,11 +10,12 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
   public var error: String?
   /// The versions that the node's `tercetd` was tested with, such as `20.10 to 29`.
   public var tested: String
-  /// Missing if there is an `error`.
+  /// Whether the version is tested; missing if there is an `error`.
   public var isTested: Bool?
-  /// Docker only: `classic` or `containerd`.
+  /// The image store, for Docker only: `classic` or `containerd`.
   public var imageStore: String?
-  /// Docker only: `iptables` or `nftables`, and `+firewalld` if the engine reports that.
+  /// The firewall backend, for Docker only: `iptables` or `nftables`, and `+firewalld` if the engine reports
+  /// that.
   public var firewallBackend: String?
 
   /// - Parameter text: the program's own words; the first number in them begins the version.
@@ -55,13 +56,13 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
   /// The name as its makers write it.
   package var title: String { HostProgram(rawValue: name)?.row.title ?? name }
 
-  /// Such as `Docker 28.5.2 (containerd image store, iptables)`.
+  /// A summary, such as `Docker 28.5.2 (containerd image store, iptables)`.
   package var summary: String {
     let details = [imageStore.map { "\($0) image store" }, firewallBackend].compactMap(\.self)
     return "\(title) \(version ?? "?")" + (details.isEmpty ? "" : " (\(details.joined(separator: ", ")))")
   }
 
-  /// Nil unless the version is outside the tested range.
+  /// The warning, or nil unless the version is outside the tested range.
   package func warning(on node: String) -> String? {
     isTested == false ? "\(node) runs \(summary); Tercet is tested with \(tested)" : nil
   }

@@ -6,17 +6,17 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   /// The manager that answered.
   public var answeredBy: String
   public var isCurrent: Bool
-  /// As in `ClusterStatus`.
+  /// The unheard nodes, as in `ClusterStatus`.
   public var unheard: [String]?
   /// The manager that leads; missing while none is known.
   public var leader: String?
   /// The managers that could lead; missing unless one of them waits for a third.
   public var possibleLeaders: [String]?
-  /// Sorted by name.
+  /// The services, sorted by name.
   public var services: [ServiceStatus]
-  /// Sorted by name.
+  /// The databases, sorted by name.
   public var databases: [DatabaseStatus]
-  /// Sorted by name.
+  /// The caches, sorted by name.
   public var caches: [CacheStatus]
   /// The stacks in which a replaced cache behind a purger still runs, sorted; missing if there are none.
   public var stacksStoppingCaches: [String]?
@@ -32,23 +32,25 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   /// The containers that still run on any node although their tasks were removed, sorted. Missing if there are none;
   /// older managers omit it.
   public var leavingContainers: [OrphanStatus]?
-  /// Sorted by stack; missing if there are none.
+  /// The ingresses, sorted by stack; missing if there are none.
   public var ingresses: [IngressStatus]?
-  /// Sorted by name, without the times of their next orders. Missing if there are none.
+  /// The certificates, sorted by name, without the times of their next orders. Missing if there are none.
   public var certificates: [CertificateStatus]?
-  /// Sorted by host and path; missing if there are none.
+  /// The routes, sorted by host and path; missing if there are none.
   public var routes: [RouteStatus]?
-  /// Those with `x-backup`, sorted by name; missing if there are none.
+  /// The volumes with `x-backup`, sorted by name; missing if there are none.
   public var volumes: [VolumeStatus]?
-  /// In the report of one stack, those that it declares or mounts. Sorted by name; missing if there are none.
+  /// The shared volumes, sorted by name; missing if there are none. The report of one stack has those that
+  /// the stack declares or mounts.
   public var sharedVolumes: [SharedVolumeStatus]?
   /// The cluster's backup of itself; missing in the report of one stack. Its `repository` is empty while it is disabled.
   public var clusterBackup: BackupStatus?
-  /// Those that run, and the last that have ended; missing if there are none, and in the report of one stack.
+  /// The batches that run, and the last that have ended; missing if there are none, and in the report of one
+  /// stack.
   public var batches: [BatchStatus]?
   /// The running or the last move of each service; missing if there are none.
   public var moves: [MoveStatus]?
-  /// Missing in the report on one stack. Older managers omit it.
+  /// The operations; missing in the report on one stack. Older managers omit it.
   public var operations: [OperationStatus]?
   /// By drained node, the stopped services that may return to it; missing if there are none.
   public var returningServices: [String: [String]]?

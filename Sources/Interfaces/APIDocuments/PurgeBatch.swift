@@ -7,14 +7,14 @@ public import Cluster
 ///      "urls": ["https://www.example.org/news", "/news?page=2"],
 ///      "bans": ["obj.http.x-url ~ ^/news/"], "keys": ["1f2e…"], "softKeys": ["front-page"]}
 public struct PurgeBatch: Hashable, Codable, Sendable {
-  /// 32 hexadecimal digits, drawn at random for each batch: it counts once, however often it is sent. Without it a
-  /// batch that is sent twice is purged twice, which harms nothing.
+  /// The request's ID: 32 hexadecimal digits, drawn at random for each batch: it counts once, however often
+  /// it is sent. Without it a batch that is sent twice is purged twice, which harms nothing.
   public var requestID: RequestID?
   /// Addresses as `BrowserAddress` reads them. A path is treated like a `PURGE` of it at the zone endpoint.
   public var urls: [String] = []
   /// Whether each of `urls` is one URL, even if it looks like a pattern.
   public var literal = false
-  /// See `BanExpression`.
+  /// The bans: see `BanExpression`.
   public var bans: [String] = []
   /// Tags, as `xkey` or `X-Ids-Involved` carry them.
   public var keys: [String] = []
@@ -62,9 +62,9 @@ public struct PurgeBatch: Hashable, Codable, Sendable {
 public struct PurgeReply: Hashable, Codable, Sendable {
   /// The number of purges that the batch expanded to.
   public var purges: Int
-  /// The entry that carried it; missing for a batch without a request's identity, which may share one.
+  /// The entry that carried the batch; missing for a batch without a request's identity, which may share one.
   public var index: UInt64?
-  /// It had been applied before, at `index`.
+  /// Whether the batch had been applied before, at `index`.
   public var repeated: Bool?
 
   package init(purges: Int, index: UInt64? = nil, repeated: Bool? = nil) {

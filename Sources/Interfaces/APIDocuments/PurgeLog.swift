@@ -5,10 +5,10 @@ public struct PurgeLog: Hashable, Codable, Sendable, ViewDocument {
   public var answeredBy: String
   /// The list covers the entries up to this index.
   public var appliedIndex: UInt64
-  /// As in `ClusterStatus`.
+  /// Whether the answer is current, as in `ClusterStatus`.
   public var isCurrent: Bool
   public var unconfirmedMilliseconds: Int
-  /// In the log's order.
+  /// The records, in the log's order.
   public var records: [Record]
 
   package init(
@@ -28,9 +28,9 @@ public struct PurgeLog: Hashable, Codable, Sendable, ViewDocument {
     public var wallClockMilliseconds: Int64
     /// The sender: `operator/NAME`, `purger/STACK`, or `door/NODE` for a zone endpoint.
     public var origin: String
-    /// Missing if the log no longer has the entry.
+    /// The purges; missing if the log no longer has the entry.
     public var purges: [Item]?
-    /// Such as `purge 2 addresses`; present only in place of `purges`.
+    /// A summary, such as `purge 2 addresses`; present only in place of `purges`.
     public var summary: String?
     /// True if purges just before this record may have left the history unseen; otherwise missing.
     public var followsGap: Bool?

@@ -23,17 +23,18 @@ public struct RemovedData: Hashable, Codable, Sendable {
   public var path: String
   /// A node knows only `partlyDeleted`; `tercet db prune` adds the others.
   public var reason: Reason?
-  /// By the node's clock, since 1970; missing until the node has set the directory aside.
+  /// The time at which the directory was set aside, by the node's clock, since 1970; missing until the node
+  /// has set the directory aside.
   public var setAsideMilliseconds: Int64?
   /// The database's epoch at the last step on this data; 0 if it is not known.
   public var epoch: UInt64 = 0
   /// Whether `tercet db copy` has made the data.
   public var isCopy = false
-  /// On the disk; missing if it was not measured in time.
+  /// The size on the disk; missing if it was not measured in time.
   public var bytes: UInt64?
-  /// Why it cannot be deleted.
+  /// Why the directory cannot be deleted.
   public var obstacle: String?
-  /// Why it may be the best copy of its data.
+  /// Why the directory may be the best copy of its data.
   public var doubt: String?
 
   package init(database: String, node: String, path: String) {

@@ -9,7 +9,7 @@ public struct ResponseTimes: Hashable, Codable, Sendable {
   public var count: UInt64 { counts.values.reduce(0, &+) }
   public var totalMilliseconds: Double { counts.reduce(0) { $0 + Double($1.key) * Double($1.value) } }
 
-  /// Nil without responses, as are the percentiles.
+  /// The mean, which is nil without responses, as are the percentiles.
   public var meanMilliseconds: Int? {
     count == 0 ? nil : Int(exactly: (totalMilliseconds / Double(count)).rounded())
   }

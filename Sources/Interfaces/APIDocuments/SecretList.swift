@@ -2,7 +2,7 @@ public import Cluster
 
 /// `GET /v1/secrets`: the secrets and configs, without their content. Property names are the JSON keys.
 public struct SecretList: Hashable, Codable, Sendable {
-  /// Always true. Scripts and the command of 0.6.0 read the key.
+  /// This key is always true. Scripts and the command of 0.6.0 read the key.
   public var available = true
   public var secrets: [Entry]
 
@@ -16,13 +16,13 @@ public struct SecretList: Hashable, Codable, Sendable {
     /// `tercet` compares it with a stack file's, and leaves it out of its output: it is a hash of the content.
     public var version: String?
     public var bytes: Int
-    /// Missing if an operator created it.
+    /// The entry's stack; missing if an operator created it.
     public var stack: String?
     public var updatedMilliseconds: Int64
-    /// `stack/service`.
+    /// The services that use the entry, as `stack/service`.
     public var services: [String]
     public var databases: [String]
-    /// `stack/volume`, for the keys of their backups; missing if there are none.
+    /// The volumes, as `stack/volume`, for the keys of their backups; missing if there are none.
     public var volumes: [String]?
 
     public var id: SecretID { SecretID(kind, name) }

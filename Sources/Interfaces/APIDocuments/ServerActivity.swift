@@ -14,7 +14,7 @@ public struct ServerActivity: Hashable, Codable, Sendable {
       ]
     }
 
-    /// Such as `4711-0c93fa`. A later session with the same pid has another ID.
+    /// The session's ID, such as `4711-0c93fa`. A later session with the same pid has another ID.
     public var id: String
     public var pid: Int
     public var kind: Kind
@@ -28,17 +28,17 @@ public struct ServerActivity: Hashable, Codable, Sendable {
     /// The client's address as the server sees it.
     public var address: String?
     public var state: String?
-    /// Such as `Lock:relation`.
+    /// The wait event, such as `Lock:relation`.
     public var waitEvent: String?
-    /// The age of its open transaction.
+    /// The age of the session's open transaction.
     public var transactionMilliseconds: Int64?
-    /// The time since its state has changed; for an active session, the age of its query.
+    /// The time since the session's state has changed; for an active session, the age of its query.
     public var stateMilliseconds: Int64?
-    /// Missing unless it waits for a lock.
+    /// The length of the wait; missing unless the session waits for a lock.
     public var lockWaitMilliseconds: Int64?
     /// The IDs of the sessions that hold that lock or wait ahead of it; `prepared` for a prepared transaction.
     public var blockedBy: [String] = []
-    /// The start of its running or last query. Missing if the caller may not read it.
+    /// The start of the session's running or last query. Missing if the caller may not read it.
     public var query: String?
 
     package init(id: String, pid: Int, kind: Kind, type: String) {
@@ -49,7 +49,7 @@ public struct ServerActivity: Hashable, Codable, Sendable {
     }
   }
 
-  /// The oldest first.
+  /// The sessions, the oldest first.
   public var sessions: [Session]
 
   package init(sessions: [Session]) { self.sessions = sessions }

@@ -14,7 +14,7 @@ public struct ServiceLoad: Hashable, Encodable, Sendable {
     public var use: Use
   }
 
-  /// `stack/service`.
+  /// The name, as `stack/service`.
   public var name: String
   public var requestsPerSecond = 0.0
   /// Responses with a status of 500 or more.
@@ -27,13 +27,14 @@ public struct ServiceLoad: Hashable, Encodable, Sendable {
   public var p95Milliseconds: Int?
   /// The requests that wait for their response's header, at the later sample.
   public var requestsInFlight = 0
-  /// Since the managers started.
+  /// The restarts since the managers started.
   public var restarts: UInt64 = 0
   public var outOfMemoryKills: UInt64 = 0
   public var total = Use()
   public var tasks: [Task] = []
 
-  /// Sorted by name. A node without an earlier sample adds no rates and no response times.
+  /// The services' loads, sorted by name. A node without an earlier sample adds no rates and no response
+  /// times.
   package static func all(from earlier: [NodeUsage], to later: [NodeUsage]) -> [ServiceLoad] {
     var loads: [String: ServiceLoad] = [:]
     var times: [String: ResponseTimes] = [:]

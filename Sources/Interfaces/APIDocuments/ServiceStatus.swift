@@ -9,13 +9,13 @@ public struct ServiceList: Hashable, Codable, Sendable, ViewDocument {
   public var isCurrent: Bool
   /// The time since this state was last confirmed; near zero while a leader is heard.
   public var unconfirmedMilliseconds: Int
-  /// As in `ClusterStatus`.
+  /// The unheard nodes, as in `ClusterStatus`.
   public var unheard: [String]?
-  /// Sorted by name.
+  /// The services, sorted by name.
   public var services: [ServiceStatus]
-  /// Sorted by container. Missing if there are none; older managers omit it.
+  /// The orphans, sorted by container. Missing if there are none; older managers omit it.
   public var orphans: [OrphanStatus]?
-  /// Only in `tercet ps --all --json`, which asks each node.
+  /// The ended tasks, present only in `tercet ps --all --json`, which asks each node.
   public var ended: [EndedTask]?
 
   package init(
@@ -32,10 +32,10 @@ public struct ServiceList: Hashable, Codable, Sendable, ViewDocument {
 
 /// One service and the state of its tasks.
 public struct ServiceStatus: Hashable, Codable, Sendable {
-  /// `stack/service`.
+  /// The name, as `stack/service`.
   public var name: String
   public var image: String
-  /// Missing unless the image is from `deploy --build`.
+  /// The image's build; missing unless the image is from `deploy --build`.
   public var build: BuildStatus?
   /// The index of the entry that brought the present template in force.
   public var revision: UInt64
@@ -48,23 +48,24 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   public var converged: Bool
   /// The last change of the template; missing when there was none.
   public var rollout: RolloutStatus?
-  /// By slot, then age, the oldest first.
+  /// The tasks, sorted by slot, then age, the oldest first.
   public var tasks: [TaskStatus]
-  /// Missing when the service may run on any node.
+  /// The service's pin; missing when the service may run on any node.
   public var pin: PinStatus?
   public var volumeObstacle: VolumeObstacle?
   /// Why no task starts until a shared volume has its files; missing if the service waits for none.
   public var volumeWait: String?
   /// Why the service stays down until an operator restores or resumes it; missing if it may run. Older managers omit it.
   public var hold: String?
-  /// Missing when every node that may run the service holds its images.
+  /// The missing images; the key is missing when every node that may run the service holds its images.
   public var missingImages: [MissingImage]?
-  /// Missing unless the service is a job; `desired` and `serving` are 0 then.
+  /// The job's status; missing unless the service is a job; `desired` and `serving` are 0 then.
   public var job: JobStatus?
   /// Why a task that moves to another node stops before its replacement starts. Missing if both may run, or if its
   /// tasks do not move; older managers omit it.
   public var stopsFirst: StopReason?
-  /// True if its stack's last deploy has updated it, so that `tercet rollback --stack` covers it; otherwise missing.
+  /// True if the last deploy of its stack has updated the service, so that `tercet rollback --stack` covers
+  /// it; otherwise missing.
   public var inLastDeploy: Bool?
 
   public enum StopReason: OpenEnum {
@@ -101,23 +102,23 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
 /// The current task of one slot.
 public struct TaskStatus: Hashable, Codable, Sendable {
   public enum Phase: OpenEnum {
-    /// Its node has not reported it yet.
+    /// The task's node has not reported it yet.
     case pending
     /// The container is being made.
     case preparing
-    /// It runs and has not passed its first health check.
+    /// The task runs and has not passed its first health check.
     case starting
-    /// It is healthy, but gets no traffic yet.
+    /// The task is healthy, but gets no traffic yet.
     case healthy
-    /// It is healthy, and gets traffic if it publishes a port.
+    /// The task is healthy, and gets traffic if it publishes a port.
     case serving
-    /// It runs and fails its health check.
+    /// The task runs and fails its health check.
     case unhealthy
-    /// It ended by itself with code 0.
+    /// The task ended by itself with code 0.
     case completed
-    /// It ended with another code.
+    /// The task ended with another code.
     case failed
-    /// Its node does not report.
+    /// The task's node does not report.
     case unknown
     case unrecognized(String)
 
@@ -129,30 +130,31 @@ public struct TaskStatus: Hashable, Codable, Sendable {
   }
 
   public var id: String
-  /// `stack/service`.
+  /// The service, as `stack/service`.
   public var service: String
-  /// 1 and up.
+  /// The task's slot: 1 and up.
   public var slot: Int
   public var node: String
-  /// Missing when the node is not known any more.
+  /// The task's zone; missing when the node is not known any more.
   public var zone: String?
   public var revision: UInt64
   public var image: String
-  /// Missing unless the image is from `deploy --build`.
+  /// The image's build; missing unless the image is from `deploy --build`.
   public var build: BuildStatus?
-  /// Whether it is of the service's present revision: another one is to be replaced.
+  /// Whether the task is of the service's present revision: another one is to be replaced.
   public var desired: Bool
   public var phase: Phase
-  /// Why it ended, if it did.
+  /// Why the task ended, if it did.
   public var message: String?
   /// When it was placed, milliseconds since 1970 by the leader's clock; missing when that is long ago.
   public var placedMilliseconds: Int64?
-  /// True if it has failed at the limit of its restart policy, or listens in the wrong place; otherwise missing.
+  /// True if the task has failed at the limit of its restart policy, or listens in the wrong place; otherwise
+  /// missing.
   public var stuck: Bool?
   /// For an unhealthy task that was healthy: true if it is hung, false if it is busy. Otherwise missing, and also if its
   /// node runs a release up to 95c5fab4.
   public var hung: Bool?
-  /// True if it has to leave its node, which no longer fits its constraints; otherwise missing.
+  /// True if the task has to leave its node, which no longer fits its constraints; otherwise missing.
   public var misplaced: Bool?
 
   private enum CodingKeys: String, CodingKey {
@@ -198,13 +200,13 @@ public struct RolloutStatus: Hashable, Codable, Sendable {
   public var to: UInt64
   /// Tasks of the new revision that failed.
   public var failures: Int
-  /// Why it was paused or rolled back, or what it waits for.
+  /// Why the rollout was paused or rolled back, or what it waits for.
   public var reason: String?
   /// True during a rollback that an operator has asked for; otherwise missing.
   public var requested: Bool?
-  /// While it is paused: the former revision that runs in place of its failed tasks.
+  /// While the rollout is paused: the former revision that runs in place of its failed tasks.
   public var fallback: UInt64?
-  /// While it is paused: why the former revision does not start, unless `reason` says so.
+  /// While the rollout is paused: why the former revision does not start, unless `reason` says so.
   public var fallbackObstacle: String?
   /// The jobs that shared the rejected change, and have returned to their former version too; otherwise missing.
   public var returnedJobs: [String]?

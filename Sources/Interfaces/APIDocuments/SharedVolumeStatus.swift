@@ -3,12 +3,12 @@ public import Cluster
 /// A volume whose files are in a database, or are on their way there. Property names are the JSON keys.
 public struct SharedVolumeStatus: Hashable, Codable, Sendable {
   public enum State: OpenEnum {
-    /// The database lacks its files, and no node is copying them.
+    /// The database lacks the volume's files, and no node is copying them.
     case waiting
-    /// A node is copying its local files into the database, or is creating it empty.
+    /// A node is copying the volume's local files into the database, or is creating it empty.
     case copying
     case ready
-    /// No service mounts it. It keeps its files until `tercet volume remove`.
+    /// No service mounts the volume. It keeps its files until `tercet volume remove`.
     case unused
     case deleting
     case unrecognized(String)
@@ -34,7 +34,7 @@ public struct SharedVolumeStatus: Hashable, Codable, Sendable {
 
     public var node: String
     public var condition: Condition
-    /// Why it is not ready; missing if that is not known.
+    /// Why the mount is not ready; missing if that is not known.
     public var message: String?
 
     package init(node: String, condition: Condition, message: String? = nil) {
@@ -44,28 +44,29 @@ public struct SharedVolumeStatus: Hashable, Codable, Sendable {
     }
   }
 
-  /// `stack/volume`.
+  /// The name, as `stack/volume`.
   public var name: String
   public var stack: String
-  /// The name by which services mount it.
+  /// The name by which services mount the volume.
   public var source: String
   public var database: String
   public var state: State
-  /// Whether services get its files from the database. Until then they use the local volume, or wait if there is none.
+  /// Whether services get the volume's files from the database. Until then they use the local volume, or wait
+  /// if there is none.
   public var inDatabase = false
-  /// Whether its database has `backup`.
+  /// Whether the volume's database has `backup`.
   public var backedUp = false
-  /// The services that mount it, as `stack/service`; sorted.
+  /// The services that mount the volume, as `stack/service`; sorted.
   public var services: [String] = []
-  /// Sorted by node. Nodes that are not heard are left out.
+  /// The mounts, sorted by node. Nodes that are not heard are left out.
   public var mounts: [Mount] = []
-  /// The size of its files; missing while no node has it mounted, and in `GET /v1/watch`.
+  /// The size of the volume's files; missing while no node has it mounted, and in `GET /v1/watch`.
   public var bytes: Int64?
-  /// For people: the present step of the states `waiting` and `copying`.
+  /// The present step of the states `waiting` and `copying`, worded for people.
   public var progress: String?
-  /// The number of failed attempts to copy its files. The cluster tries again.
+  /// The number of failed attempts to copy the volume's files. The cluster tries again.
   public var failures = 0
-  /// Why the last of them failed.
+  /// Why the last attempt failed.
   public var lastFailure: String?
   /// Why no attempt begins, if that has lasted or needs an operator.
   public var obstacle: String?

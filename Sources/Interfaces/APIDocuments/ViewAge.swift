@@ -2,7 +2,7 @@ internal import Timing
 
 /// The age at which a manager's view counts as stale: the operator is warned, and other managers are asked.
 package enum ViewAge {
-  /// Longer than any election takes.
+  /// The tolerated age is longer than any election takes.
   package static let toleratedMilliseconds = 5_000
 
   /// - Parameter unconfirmedMilliseconds: the time since the manager's state was last confirmed.

@@ -19,14 +19,14 @@ public struct VolumeCopy: Hashable, Codable, Sendable {
   public var source: String
   public var node: String
   public var kind: Kind
-  /// Missing if there is no directory; `problem` says why.
+  /// The directory's path; missing if there is no directory; `problem` says why.
   public var path: String?
   public var isEmpty = false
-  /// On the disk; missing if it was not measured in time.
+  /// The size on the disk; missing if it was not measured in time.
   public var bytes: UInt64?
   /// The directory's mark, to compare with the volume's `epoch`.
   public var epoch: UInt64?
-  /// Why it cannot be read, or is not the data that the node should have.
+  /// Why the copy cannot be read, or is not the data that the node should have.
   public var problem: String?
   /// Why a kept copy cannot be deleted.
   public var obstacle: String?

@@ -6,7 +6,7 @@ public struct VolumeNames: Hashable, Codable, Sendable {
   public static let maximumCount = 1_000
 
   public var volumes: [String]
-  /// Only in the answer: the volumes that exist with a plugin or a file system of their own.
+  /// The volumes that exist with a plugin or a file system of their own. Only the answer has this key.
   public var unreadable: [String]?
 
   public init(_ volumes: [String]) { self.volumes = volumes }

@@ -2,21 +2,22 @@ public import Cluster
 
 /// Local storage that a stack's services write to, or a volume that its file declares. Property names are the JSON keys.
 public struct VolumeStatus: Hashable, Codable, Sendable {
-  /// `stack/volume`. Without `x-backup` or `x-disposable`, the second part is derived from `source`.
+  /// The name, as `stack/volume`. Without `x-backup` or `x-disposable`, the second part is derived from
+  /// `source`.
   public var name: String
   public var stack: String
-  /// Docker's name for it, or the host path.
+  /// Docker's name for the volume, or the host path.
   public var source: String
   /// The services that write to it, as `stack/service`; sorted.
   public var services: [String] = []
-  /// The nodes that have its data; sorted.
+  /// The nodes that have the volume's data; sorted.
   public var nodes: [String] = []
   public var disposable = false
-  /// Missing without `x-backup`. Of the keys about WAL, none is set.
+  /// The status of the backups; missing without `x-backup`. Of the keys about WAL, none is set.
   public var backup: BackupStatus?
-  /// Why it cannot be backed up; missing if it can.
+  /// Why the volume cannot be backed up; missing if it can.
   public var obstacle: String?
-  /// Its services do not start until it is restored or starts over.
+  /// Whether the volume's services wait until it is restored or starts over.
   public var awaitsRestore = false
   /// The database that is restored to the time of its backup.
   public var database: String?
@@ -29,7 +30,7 @@ public struct VolumeStatus: Hashable, Codable, Sendable {
     self.source = source
   }
 
-  /// Whether the loss of its node would lose data that nobody has called disposable.
+  /// Whether the loss of the volume's node would lose data that nobody has called disposable.
   public var isUnprotected: Bool { backup == nil && !disposable }
 
   package var problems: [Problem] {
@@ -61,13 +62,13 @@ public struct VolumeObstacle: Hashable, Codable, Sendable {
 public struct MoveStatus: Hashable, Codable, Sendable {
   /// The index of the entry that began it.
   public var id: UInt64
-  /// All that move together, as `stack/service`; sorted.
+  /// All services that move together, as `stack/service`; sorted.
   public var services: [String]
   public var from: String
   public var to: String
-  /// For people: the progress, or the result.
+  /// The progress or the result, worded for people.
   public var message: String
-  /// Missing while it runs.
+  /// Whether the move has succeeded; missing while it runs.
   public var succeeded: Bool?
   /// True once the data is on `to`, even if the services then fail there; otherwise missing.
   public var installed: Bool?
@@ -84,9 +85,9 @@ public struct MoveStatus: Hashable, Codable, Sendable {
 
 /// The intent `{"move": {…}}`. Property names are the JSON keys.
 public struct MoveOrder: Hashable, Codable, Sendable {
-  /// `stack/service`.
+  /// The service, as `stack/service`.
   public var service: String
-  /// Missing to let the cluster choose.
+  /// The target node; missing to let the cluster choose.
   public var node: String?
   /// True to cancel the service's move.
   public var cancel: Bool?
@@ -108,7 +109,7 @@ public struct MoveOrder: Hashable, Codable, Sendable {
 public struct HoldOrder: Hashable, Codable, Sendable {
   public var stack: String
   public var held: Bool
-  /// See `HoldOwner.recovery`.
+  /// Whether the hold is for a recovery: see `HoldOwner.recovery`.
   public var forRecovery: Bool?
 
   public init(stack: String, held: Bool, forRecovery: Bool? = nil) {
@@ -122,7 +123,7 @@ public struct HoldOrder: Hashable, Codable, Sendable {
 public struct AcceptOrder: Hashable, Codable, Sendable {
   /// Docker's name for the volume, or the host path.
   public var source: String
-  /// Missing for the volume's own node.
+  /// The node; missing for the volume's own node.
   public var node: String?
 
   public init(source: String, node: String? = nil) {

@@ -44,7 +44,7 @@ actor DashboardData {
   init(client: OperatorClient) { self.client = client }
 
   func cluster() async throws -> ClusterDocument {
-    // Asked first: it finds a manager with a quorum, which the later requests then prefer.
+    // The status is asked for first: it finds a manager with a quorum, which the later requests then prefer.
     let status = try await client.status()
     async let services = client.services()
     let page = try await client.history(after: historyIndex)
@@ -54,7 +54,8 @@ actor DashboardData {
     return ClusterDocument(status: status, services: try await services.services, history: history)
   }
 
-  /// Fetched separately from the cluster's state, because an unresponsive manager delays these by seconds.
+  /// The measurements are fetched separately from the cluster's state, because an unresponsive manager delays
+  /// them by seconds.
   func measurements() async -> Measurements {
     async let answers = client.monitoring()
     let latest = await client.usage(historySince: traffic.missingSince(of: client.nodes.map(\.name)))

@@ -4,7 +4,7 @@ import APIDocuments
 struct TrafficHistory {
   /// One interval, added up over the nodes. Property names are the JSON keys.
   struct Point: Hashable, Encodable, Sendable {
-    /// Missing for the sum of all services.
+    /// The service; missing for the sum of all services.
     var service: String?
     var startMilliseconds: Int64
     var requests: UInt64

@@ -26,7 +26,7 @@ package final class Monitor: MonitoringGateway {
   private let disks = DiskWatch()
   private let kernel: KernelWatch
   private let prober: Prober
-  /// Nil on a node without HAProxy.
+  /// The watch of the routes, or nil on a node without HAProxy.
   private let routes: RouteWatch?
   private let peers: PeerPoller
   private let alerter: Alerter

@@ -8,11 +8,12 @@ import Support
 actor PeerPoller {
   /// An older answer says nothing about the quorum.
   private static let freshFor = Duration.seconds(3)
-  /// The same for probes and responses. A manager without a receiver asks only every 5 s.
+  /// An older answer says nothing about probes and responses. A manager without a receiver asks only every 5
+  /// s.
   private static let measuredFor = Duration.seconds(8)
 
   private let node: MonitoredNode
-  /// One for each manager, so that a silent one delays no other.
+  /// One client for each manager, so that a silent one delays no other.
   private var clients: [OperatorClient.Manager: OperatorClient] = [:]
   private var asking: Set<OperatorClient.Manager> = []
   private var asked: Set<OperatorClient.Manager> = []

@@ -32,7 +32,7 @@ package struct IgnoredTraefikLabels {
     "http.services.loadbalancer.server.scheme": "http",
   ]
 
-  /// By a part of the label's name.
+  /// The labels that take over, by a part of the label's name.
   private static let successors: KeyValuePairs<String, ServiceLabel> = [
     "basicauth": .routePassword, "digestauth": .routePassword, "auth.basic": .routePassword,
     "auth.digest": .routePassword, "allowlist": .routeAllow, "whitelist": .routeAllow,
@@ -66,7 +66,7 @@ package struct IgnoredTraefikLabels {
 
   /// A label's name in lower case, taken apart.
   private struct Option {
-    /// Without `traefik.`, and without the name of its router, service or middleware.
+    /// The option's path, without `traefik.`, and without the name of its router, service or middleware.
     let path: String
     /// The name and the type of the middleware that the label defines.
     var middleware: (name: String, type: String)?

@@ -5,12 +5,12 @@ package import Cluster
 package struct ProtectionGap: Hashable, Sendable {
   package enum Cause: Hashable, Sendable {
     case port(Port)
-    /// By the label's name.
+    /// A label, by the label's name.
     case label(String)
   }
 
   package let cause: Cause
-  /// It never quotes a label's value, which may hold a password.
+  /// The message never quotes a label's value, which may hold a password.
   package let message: String
   package let remedy: String
 

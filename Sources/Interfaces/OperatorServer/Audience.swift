@@ -9,7 +9,7 @@ import ServerSupport
 
 /// The callers that may use a route. Every route names its audience.
 enum Audience {
-  /// Also without a certificate.
+  /// Anyone, also without a certificate.
   case anyone
   /// Managers and workers.
   case node
@@ -39,7 +39,7 @@ enum Audience {
 struct Caller: Hashable {
   var identity: PeerIdentity
   var certificate: CertificateDetails
-  /// Nil for a node.
+  /// The caller's grant, or nil for a node.
   var grant: Grant?
 
   /// The caller's name in the history.
@@ -114,7 +114,7 @@ extension OperatorContext {
     return .forbidden("this needs \(needed), and \(caller.identity.name) is \(grant.summary)")
   }
 
-  /// For routes whose audience has certificates.
+  /// The caller, for routes whose audience has certificates.
   func requireCaller() throws -> Caller {
     guard let caller else { throw APIFailure.forbidden("a client certificate is needed") }
     return caller

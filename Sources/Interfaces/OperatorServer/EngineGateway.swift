@@ -13,7 +13,7 @@ public protocol EngineGateway: Sendable {
     -> NodeImage
   where Archive.Element == ByteBuffer
   func heldLayers(among layers: [String], of name: String) async throws -> LayerList
-  /// Like `load`, for an archive without the held layers. It sets no other tag than `name`.
+  /// Works like `load`, for an archive without the held layers. It sets no other tag than `name`.
   func assemble<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
     -> NodeImage
   where Archive.Element == ByteBuffer
@@ -39,7 +39,7 @@ public protocol EngineGateway: Sendable {
 
   /// Runs a command to its end. The next frame is read when `send` has returned.
   func exec(_ request: ExecRequest, in task: DesiredTask, send: (ExecFrame) async -> Void) async
-  /// Likewise, in a one-off container. Cancelling stops and removes it.
+  /// Runs a command in a one-off container. Cancelling stops and removes it.
   func run(_ request: ExecRequest, as launch: TaskLaunch, send: (ExecFrame) async -> Void) async
   /// - Returns: false if the session has ended.
   func write(_ input: ByteBuffer, closing: Bool, toSession session: String) async -> Bool

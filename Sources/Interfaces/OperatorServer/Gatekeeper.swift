@@ -39,7 +39,7 @@ final class Gatekeeper: Sendable {
     guarded.withLock { $0.remembered = saved.flatMap { try? Access(decoding: Array($0)) } }
   }
 
-  /// Only then may a client connect without a certificate, to join.
+  /// Whether the cluster issues certificates. Only then may a client connect without a certificate, to join.
   var issuesCertificates: Bool { guarded.withLock { $0.issuesCertificates } }
 
   /// - Throws: `APIFailure` for a certificate that is not authorized.

@@ -24,7 +24,7 @@ public struct Invitation {
     try AtomicFile(path).write(Array(name.utf8), mode: 0o644)
   }
 
-  /// Nil if there is none, or if another user could have written it.
+  /// The invitation, or nil if there is none, or if another user could have written it.
   fileprivate func read() -> (name: String, expiresMilliseconds: Int64)? {
     // This follows no link, and a link's own mode is open to all.
     let file = (try? FileManager.default.attributesOfItem(atPath: path)) ?? [:]

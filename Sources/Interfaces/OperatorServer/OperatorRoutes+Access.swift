@@ -104,7 +104,7 @@ extension OperatorRoutes {
     let node = order.node
     let parts = [order.key, node?.name, node?.zone, node?.address, node?.postgresKey]
     let whole = fingerprint(of: JSON.text(parts))
-    // Checked here too, so that nobody without a valid token writes to the log.
+    // The token is checked here too, so that nobody without a valid token writes to the log.
     let refusal = before.state.access.refusal(ofToken: hash, request: whole, time: Self.nowMilliseconds)
     guard refusal == nil, let token = before.state.access.tokens[hash] else {
       throw APIFailure.forbidden("\(refusal ?? "") (\(hash.prefix(8))); ask an admin for a new one")
@@ -249,7 +249,8 @@ extension OperatorRoutes {
     return .json(RenewedCertificate(certificate: renewed))
   }
 
-  /// For a node that can no longer connect. A certificate is of no use without its key.
+  /// Renews the certificate for a node that can no longer connect. A certificate is of no use without its
+  /// key.
   @Sendable private func renewForNode(_ request: Request, _ context: OperatorContext) async throws -> Response
   {
     let order = try await body(RenewalRequest.self, of: request, atMost: 16 << 10)

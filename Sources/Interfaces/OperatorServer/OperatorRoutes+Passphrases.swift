@@ -17,7 +17,7 @@ extension OperatorRoutes {
     _ = after.apply(
       Proposal(request: nil, origin: "check", wallClockMilliseconds: 0, intent: intent),
       at: before.appliedIndex + 1)
-    // Checked concurrently: each repository may take seconds.
+    // The passphrases are checked concurrently: each repository may take seconds.
     try await withThrowingTaskGroup(of: Void.self) { [gateway] group in
       for (name, database) in after.databases {
         let specification = database.specification

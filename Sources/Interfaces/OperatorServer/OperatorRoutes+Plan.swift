@@ -6,8 +6,8 @@ import Manager
 import ServerSupport
 
 extension OperatorRoutes {
-  /// Read-only. It is a POST because a stack is too large for a query string. It asks the same questions as
-  /// `POST /v1/intents`, in the same order.
+  /// The route is read-only. It is a POST because a stack is too large for a query string. It asks the same
+  /// questions as `POST /v1/intents`, in the same order.
   @Sendable func postPlan(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let sent = try await body(Stack.self, of: request)
     try context.require(stack: sent.name)

@@ -24,7 +24,7 @@ extension OperatorRoutes {
   }
 
   private struct Position {
-    /// Nil before the first events, if the client has named no index.
+    /// The log index, or nil before the first events, if the client has named no index.
     var index: UInt64?
     /// The gap is reported with the next record that the client may see.
     var hasGap = false

@@ -10,7 +10,7 @@ import NIOCore
 import ServerSupport
 
 extension OperatorRoutes {
-  /// Workers have them too.
+  /// Workers have these routes too.
   func addVolumeRoutes(to router: Router<OperatorContext>) {
     route(router, .get, "/v1/volumes/{stack}/{name}/backups", for: .viewer, getVolumeBackups)
     route(router, .post, "/v1/filled-volumes", for: .deployer, postFilledVolumes)
@@ -51,7 +51,7 @@ extension OperatorRoutes {
     }
   }
 
-  /// Read-only. The volumes are not in the state yet, so the request names them.
+  /// The route is read-only. The volumes are not in the state yet, so the request names them.
   @Sendable private func postFilledVolumes(_ request: Request, _ context: OperatorContext) async throws
     -> Response
   {

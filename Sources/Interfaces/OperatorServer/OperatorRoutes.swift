@@ -15,7 +15,7 @@ struct OperatorRoutes {
   let gatekeeper: Gatekeeper
   let configuration: OperatorServer.Configuration
   let streams: StreamLimit
-  /// Nil on a node without Docker.
+  /// The engine, or nil on a node without Docker.
   var engine: (any EngineGateway)?
   var monitoring: (any MonitoringGateway)?
 

@@ -83,7 +83,7 @@ extension ManagerGateway {
     throw .unavailable(reason: "this node manages neither databases nor volumes")
   }
 
-  /// For an ordinary request, whose client waits 8 s.
+  /// Lists the backups for an ordinary request, whose client waits 8 s.
   public func backups(_ query: RepositoryQuery) async throws(GatewayError) -> BackupList {
     try await backups(query, within: .seconds(7))
   }

@@ -10,8 +10,8 @@ struct CertificateReader {
   private let stackName: String
   private let entries: [Field]
 
-  /// Like any extension key, it may hold something else in files for Swarm and for earlier versions. Those deploy as
-  /// before, with a warning.
+  /// Like any extension key, `x-certificates` may hold something else in files for Swarm and for earlier
+  /// versions. Those deploy as before, with a warning.
   init(_ root: Record, stackName: String) {
     self.stackName = stackName
     guard let key = root.keyElement("x-certificates"), let element = root["x-certificates"] else {
@@ -45,7 +45,7 @@ struct CertificateReader {
     }
   }
 
-  /// Sorted by name; nil if there are none.
+  /// The certificates, sorted by name; nil if there are none.
   func read(_ secrets: SecretDefinitions, services: [Service]) -> [CertificateSpecification]? {
     var result: [CertificateSpecification] = []
     for entry in entries {
@@ -102,7 +102,7 @@ struct CertificateReader {
   /// authority and a reserved domain all keep the cluster from contacting it.
   private static func directory(in record: Record, of entry: Field, domains: [String]) -> String? {
     if let element = record["directory"], let url = element.optionalText() {
-      // Not quoted: it may hold a password.
+      // The URL is not quoted: it may hold a password.
       if let remedy = CertificateRules.remedy(forDirectory: url) {
         element.error("the URL is invalid", remedy: remedy)
       }

@@ -48,7 +48,7 @@ enum ComposeInterpolation {
     /// The text after the operator.
     var word: ArraySlice<UInt8> = []
 
-    /// Nil if the dollar sign is plain text.
+    /// Returns nil if the dollar sign is plain text.
     init?(takingFrom rest: inout ArraySlice<UInt8>) throws(Failure) {
       let isBraced = rest.take("{")
       guard let name = rest.takeName() else {

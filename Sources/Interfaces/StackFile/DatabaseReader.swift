@@ -97,7 +97,7 @@ enum DatabaseReader {
     }
   }
 
-  /// Nil for `never`.
+  /// The duration, or nil for `never`.
   private static func readRelaxAfter(_ element: Element) -> Duration? {
     if element.quietText == "never" { return nil }
     guard let duration = element.duration() else { return nil }

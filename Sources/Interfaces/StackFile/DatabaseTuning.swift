@@ -7,7 +7,7 @@ enum DatabaseTuning {
 
   private static let megabyte: Int64 = 1 << 20
   private static let memoryRange = (128 * megabyte)...(4 << 40)
-  /// Every night, UTC.
+  /// A schedule for every night, in UTC.
   private static let nightly = try? Schedule("30 3 * * *")
 
   static func read(_ record: Record, into database: inout DatabaseSpecification) {

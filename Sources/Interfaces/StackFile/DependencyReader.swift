@@ -17,14 +17,14 @@ struct DependencyReader {
     var isRequired = true
   }
 
-  /// By the name of the service that has them; sorted by name.
+  /// The dependencies, by the name of the service that has them; sorted by name.
   private var dependencies: [String: [Dependency]] = [:]
 
   init(_ services: [Field]) {
     for field in services { dependencies[field.key] = field.value.value("depends_on").map(Self.read) ?? [] }
   }
 
-  /// By the name of the service that has them.
+  /// The dependencies' names, by the name of the service that has them.
   var names: [String: [String]] { dependencies.mapValues { $0.map(\.name) } }
 
   /// The services that have to run to completion.

@@ -43,7 +43,7 @@ enum DeployReader {
       remedy: "write a port from 1 to 65535, or `true` for 6082, or leave the label out")
   }
 
-  /// Nil for a replicated service without `replicas`.
+  /// The service's mode, or nil for a replicated service without `replicas`.
   private static func readMode(_ record: Record) -> Service.Mode? {
     let replicas = record["replicas"]?.integer(0...Service.maximumReplicas)
     guard let element = record["mode"] else { return replicas.map(Service.Mode.replicated) }

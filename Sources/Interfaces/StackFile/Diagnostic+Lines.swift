@@ -37,7 +37,7 @@ extension Diagnostic {
     case text(message: String, remedy: String?)
   }
 
-  /// Nil for an error, because each error needs an edit of its own.
+  /// The wording, or nil for an error, because each error needs an edit of its own.
   fileprivate var wording: Wording? {
     guard severity == .warning else { return nil }
     return kind == .unsetVariable && variable != nil

@@ -11,9 +11,9 @@ public struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
 
   public var severity: Severity
   public var fileName: String
-  /// From 1.
+  /// The line, from 1.
   public var line: Int
-  /// From 1, counted in Unicode scalars.
+  /// The column, from 1, counted in Unicode scalars.
   public var column: Int
   /// The key path, such as `services.web.ports[0]`; empty for the whole file.
   public var path: String

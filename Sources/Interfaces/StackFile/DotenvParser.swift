@@ -11,7 +11,7 @@ struct DotenvParser {
     /// The value before interpolation, in which a literal dollar sign is doubled. Nil for a name alone.
     let template: String?
 
-    /// Nil for a name alone.
+    /// The statement's value, or nil for a name alone.
     ///
     /// - Parameter onUnset: gets no name, because that name may be a part of a password.
     func value(variables: (String) -> String?, onUnset: () -> Void) throws(Failure) -> String? {
@@ -35,7 +35,8 @@ struct DotenvParser {
     rest = Array(text.unicodeScalars)[...]
   }
 
-  /// Nil at the end of the file. After a failure, the parser continues on the next line.
+  /// The next statement, or nil at the end of the file. After a failure, the parser continues on the next
+  /// line.
   mutating func next() throws(Failure) -> Statement? {
     repeat {
       if rest.first == "#" { take { $0 != "\n" } }

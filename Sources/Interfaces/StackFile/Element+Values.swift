@@ -14,7 +14,8 @@ extension Element {
     return text
   }
 
-  /// Nil for an empty text too: Docker takes an empty optional value, such as `${USER:-}`, for an unset one.
+  /// The text, or nil for an empty text too: Docker takes an empty optional value, such as `${USER:-}`, for
+  /// an unset one.
   func optionalText() -> String? { text().flatMap { $0.isEmpty ? nil : $0 } }
 
   /// The value of a variable, label or option, as it is written. Docker would rewrite an unquoted number there.
@@ -37,7 +38,7 @@ extension Element {
     return nil
   }
 
-  /// Nil if the text is neither true nor false.
+  /// The Boolean value, or nil if the text is neither true nor false.
   static func boolean(_ text: String) -> Bool? {
     switch text.lowercased() {
     case "true", "yes", "on", "y": true

@@ -4,7 +4,7 @@ internal import YAMLReader
 /// A YAML value with its position and key path. All readers of keys work on elements.
 struct Element {
   let node: YAMLNode
-  /// Such as `services.web.ports[0]`.
+  /// The element's path, such as `services.web.ports[0]`.
   let path: String
   let reading: Reading
   /// Replaces the node's own content where files are merged.
@@ -55,10 +55,10 @@ struct Element {
   /// Whether YAML derives the scalar's type from its text: it has neither quotes nor a tag.
   var isUntypedScalar: Bool { content == nil && node.isPlain && node.tag != "tag:yaml.org,2002:str" }
 
-  /// Whether it has Compose's tag that removes the value of an earlier file.
+  /// Whether the element has Compose's tag that removes the value of an earlier file.
   var isReset: Bool { node.tag == "!reset" }
 
-  /// Whether it has Compose's tag that replaces the value of an earlier file.
+  /// Whether the element has Compose's tag that replaces the value of an earlier file.
   var isOverride: Bool { node.tag == "!override" }
 
   var isMapping: Bool {
@@ -146,7 +146,7 @@ struct Element {
 }
 
 extension String {
-  /// With an ellipsis in place of its middle, if it is longer.
+  /// The text, with an ellipsis in place of its middle, if it is longer.
   func abbreviated(toBytes limit: Int) -> String {
     guard utf8.count > limit else { return self }
     return String(decoding: utf8.prefix(limit / 2), as: UTF8.self) + "…"

@@ -79,7 +79,7 @@ enum EngineRules {
     }
   }
 
-  /// `/path` or `/path:option,option`
+  /// Reads `/path` or `/path:option,option`.
   static func temporaryFilesystem(_ element: Element) -> String? {
     guard let text = element.optionalText() else { return nil }
     let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)

@@ -5,7 +5,7 @@ internal import Quantities
 struct EnvironmentFile {
   let element: Element
   var isRequired = true
-  /// Compose too reads it in Docker's format.
+  /// Compose too reads the file in Docker's format.
   var isRaw = false
 
   /// Adds the file's variables to those of earlier files.

@@ -25,7 +25,7 @@ struct EnvironmentValue {
 enum EnvironmentReader {
   private typealias Values = [String: EnvironmentValue]
 
-  /// Sorted by name.
+  /// The settings, sorted by name.
   static func read(_ record: Record) -> [Setting] {
     let files = record["env_file"]?.layers ?? []
     let own = record["environment"]?.layers ?? []
@@ -98,7 +98,7 @@ enum EnvironmentReader {
   /// A variable under `environment`.
   private struct Entry {
     let name: String
-    /// Nil for a name alone.
+    /// The entry's text, or nil for a name alone.
     let text: String?
     let element: Element
 
@@ -115,7 +115,7 @@ enum EnvironmentReader {
       return entries
     }
 
-    /// Nil for a name alone whose variable is not set.
+    /// The entry's value, or nil for a name alone whose variable is not set.
     func value() -> EnvironmentValue? {
       guard let text else {
         return element.countedVariables()(name).map {

@@ -14,7 +14,7 @@ final class ExpansionBudget {
     ExpansionBudget(limit: 16 << 20, subject: "the variables, files and definitions used up to here")
   }
 
-  /// They are uploaded one by one, up to the cluster's capacity.
+  /// Secrets are uploaded one by one, up to the cluster's capacity.
   static func secrets() -> ExpansionBudget {
     ExpansionBudget(limit: SecretMap.maximumSecretBytes, subject: "the secrets and configs up to here")
   }

@@ -225,7 +225,7 @@ struct JobReader {
 }
 
 extension Service {
-  /// Whether it runs swarm-cronjob, which stack files may contain and which is never deployed.
+  /// Whether the service runs swarm-cronjob, which stack files may contain and which is never deployed.
   public var isSwarmCronjob: Bool { JobReader.isScheduler(image: template.image) }
 }
 

@@ -9,13 +9,14 @@ enum Merging {
   private enum Rule {
     /// The override's value counts.
     case replace
-    /// The same, but Docker cannot tell an empty, zero or false value from an absent one, and keeps the base's.
+    /// The override's value counts, but Docker cannot tell an empty, zero or false value from an absent one,
+    /// and keeps the base's.
     case replaceUnlessZero
     /// Mappings, key by key.
     case keys
-    /// Like `keys`, for a mapping or a list of `NAME=value`.
+    /// Merges like `keys`, for a mapping or a list of `NAME=value`.
     case settings
-    /// Like `keys`, for a mapping or a list of names.
+    /// Merges like `keys`, for a mapping or a list of names.
     case names
     /// Lists are joined, without repeated texts.
     case append

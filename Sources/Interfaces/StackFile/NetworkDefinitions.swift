@@ -6,9 +6,9 @@ struct NetworkDefinitions {
   private let fullNames: [String: String]
   /// The network of services that name none.
   let defaultName: String
-  /// The full names of those with `internal: true`.
+  /// The full names of the networks with `internal: true`.
   let internalNames: Set<String>
-  /// The keys of those with the driver option `encrypted`.
+  /// The keys of the networks with the driver option `encrypted`.
   let encryptedKeys: [String]
 
   private static let keys = Keys(
@@ -83,7 +83,7 @@ struct NetworkDefinitions {
   }
 }
 
-/// `external: true`, or the older `external: {name: …}`.
+/// A declaration with `external: true`, or the older `external: {name: …}`.
 struct External {
   let isExternal: Bool
   let name: String?

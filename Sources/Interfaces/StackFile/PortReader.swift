@@ -71,7 +71,7 @@ enum PortReader {
 
   // MARK: Short form
 
-  /// `[[address:][published]:]target[/protocol]`
+  /// Reads `[[address:][published]:]target[/protocol]`.
   private static func short(_ element: Element) -> [Port] {
     guard let text = element.nonEmptyText() else { return [] }
     let halves = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
@@ -112,7 +112,7 @@ enum PortReader {
     return Int(first)...Int(last)
   }
 
-  /// Nil for all addresses.
+  /// The address, or nil for all addresses.
   private static func readAddress(_ text: String, at element: Element) -> IPAddress? {
     guard !text.isEmpty else { return nil }
     guard let address = IPAddress(EngineRules.withoutBrackets(text)), !(address.isIPv6 && address.isLinkLocal)

@@ -5,7 +5,7 @@ internal import Spelling
 /// variables, files and secrets need not exist.
 struct ProfileSelection {
   private(set) var root: Element
-  /// See `StackFile.Contents.inactiveServices`.
+  /// The inactive services: see `StackFile.Contents.inactiveServices`.
   private(set) var inactiveServices: [String: [String]] = [:]
 
   /// - Parameter named: the profiles on the command line. As in Compose, they replace `COMPOSE_PROFILES`.

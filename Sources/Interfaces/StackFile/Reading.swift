@@ -7,7 +7,7 @@ final class Reading {
   let surroundings: StackFile.Surroundings
   /// The file's position among the files that are merged, from 0.
   let fileIndex: Int
-  /// These three are shared by all files of the stack.
+  /// These three properties are shared by all files of the stack.
   let use: VariableUse
   let references: ExpansionBudget
   let secrets: ExpansionBudget

@@ -25,7 +25,7 @@ struct Keys {
 struct Record {
   private var values: [String: Field] = [:]
 
-  /// Nil, after an error, if the element is not a mapping. Reports every unknown key.
+  /// Returns nil, after an error, if the element is not a mapping. Reports every unknown key.
   init?(_ element: Element, _ keys: Keys) {
     guard let fields = element.fields() else { return nil }
     for field in fields {

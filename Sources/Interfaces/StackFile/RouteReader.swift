@@ -84,7 +84,7 @@ struct RouteReader {
       settings.email = email
     }
     if let (url, place) = labels[ServiceLabel.routeDirectory.rawValue] {
-      // Not quoted: it may hold a password.
+      // The URL is not quoted: it may hold a password.
       if !url.isEmpty, let remedy = CertificateRules.remedy(forDirectory: url) {
         place.error("the URL is invalid", remedy: remedy)
       }

@@ -6,7 +6,7 @@ struct RuleComparison {
   let compose: StackParser.Outcome
   let swarm: StackParser.Outcome
   let fileNames: [String]
-  /// Nil if Compose reads no `.env`.
+  /// The implicit file's name, or nil if Compose reads no `.env`.
   let implicitFileName: String?
 
   /// The stack, if both rules give the same one.

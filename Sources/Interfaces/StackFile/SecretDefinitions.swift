@@ -6,13 +6,13 @@ internal import YAMLReader
 struct SecretDefinitions {
   private struct Entry {
     let id: SecretID
-    /// Nil for an external one, and after an error.
+    /// The definition, or nil for an external one, and after an error.
     let definition: SecretDefinition?
   }
 
-  /// By kind and key in the file.
+  /// The entries, by kind and key in the file.
   private var entries: [SecretID: Entry] = [:]
-  /// By kind and name in the cluster.
+  /// The definitions, by kind and name in the cluster.
   private var defined: [SecretID: SecretDefinition] = [:]
 
   private static let keys = Keys(
@@ -47,7 +47,7 @@ struct SecretDefinitions {
     }
   }
 
-  /// Sorted; nil if the file defines none.
+  /// The definitions, sorted; nil if the file defines none.
   var definitions: [SecretDefinition]? {
     let all = defined.values.sorted { $0.id < $1.id }
     return all.isEmpty ? nil : all
@@ -127,7 +127,7 @@ struct SecretDefinitions {
         "the file `\(text)` cannot be read", remedy: "its path starts from the stack file's directory")
     case "environment":
       if let value = element.variable(text) { return Array(value.utf8) }
-      // Not named: `environment: ${TOKEN}` puts the secret itself here.
+      // The variable is not named: `environment: ${TOKEN}` puts the secret itself here.
       element.error("this variable is not set", remedy: "write its name without `$`, and set it")
     default:
       return Array(text.utf8)
@@ -137,7 +137,8 @@ struct SecretDefinitions {
 }
 
 extension SecretDefinition {
-  /// With the SHA-256 of name and content as its version, so that unchanged content is an unchanged stack.
+  /// Creates a definition with the SHA-256 of name and content as its version, so that unchanged content is
+  /// an unchanged stack.
   public init(_ id: SecretID, content: SecretContent, isTemplate: Bool = false) {
     let digest = SHA256.hash(data: Array("\(id)\0".utf8) + content.bytes)
     let version = digest.map { String(Int($0) + 256, radix: 16).dropFirst() }.joined()

@@ -6,7 +6,7 @@ struct SecretMountReader {
 
   private static let keys = Keys(known: ["source", "target", "uid", "gid", "mode"])
 
-  /// Sorted by target; nil if there are none.
+  /// The mounts, sorted by target; nil if there are none.
   func read(_ service: Record, beside volumes: [Mount]) -> [SecretMount]? {
     var mounts: [SecretMount] = []
     var seen: Set<SecretMount> = []
@@ -50,7 +50,7 @@ struct SecretMountReader {
     EngineRules.cleaned(kind == .secret && !target.hasPrefix("/") ? "/run/secrets/" + target : target)
   }
 
-  /// As in YAML 1.1, which Docker reads: `0440` and `0o440` are octal, and `440` is decimal.
+  /// Reads a mode as in YAML 1.1, which Docker reads: `0440` and `0o440` are octal, and `440` is decimal.
   private static func mode(_ element: Element) -> Int? {
     guard let text = element.nonEmptyText() else { return nil }
     let isOctal = text.hasPrefix("0")

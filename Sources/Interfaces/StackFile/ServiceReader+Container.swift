@@ -89,7 +89,7 @@ extension ServiceReader {
     return options == ContainerOptions() ? nil : options
   }
 
-  /// Full names: see `NetworkDefinitions`.
+  /// The networks' full names: see `NetworkDefinitions`.
   private func readNetworks(_ element: Element?) -> [String] {
     guard let element else { return [definitions.networks.defaultName] }
     let names =
@@ -147,7 +147,7 @@ extension ServiceReader {
     return Logging(driver: driver, options: options ?? [])
   }
 
-  /// In the order of the file, since a name may have several addresses.
+  /// The extra hosts, in the order of the file, since a name may have several addresses.
   static func readExtraHosts(_ element: Element) -> [String] {
     if element.isMapping {
       return (element.fields() ?? []).filter { !$0.value.isNull }.flatMap { field in

@@ -71,7 +71,7 @@ struct ServiceReader {
     }
   }
 
-  /// The full names of its networks, and its ranges of ports at about their size in a request.
+  /// The full names of the service's networks, and its ranges of ports at about their size in a request.
   private static func expandedBytes(of service: Service) -> Int {
     let networks = service.template.networks + (service.endpoint?.aliases.map(\.network) ?? [])
     return networks.reduce(64 * service.template.ports.count) { $0 + $1.utf8.count }

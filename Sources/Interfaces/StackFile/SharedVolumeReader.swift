@@ -10,7 +10,7 @@ struct SharedVolumeReader {
 
   private static let keys = Keys(known: ["database"])
 
-  /// Sorted by name; nil if there are none.
+  /// The shared volumes, sorted by name; nil if there are none.
   func read() -> [SharedVolumeSpecification]? {
     var volumes: [SharedVolumeSpecification] = []
     for declaration in definitions.declarations {
@@ -31,7 +31,7 @@ struct SharedVolumeReader {
 
   private var form: String { "write `x-shared: {database: \(databaseNames.first ?? "NAME")}`" }
 
-  /// Nil for `x-shared: false`, and after an error.
+  /// The database's name, or nil for `x-shared: false`, and after an error.
   private func database(in value: Element?, under key: Element) -> String? {
     guard let value, !value.isList else {
       key.error("expected the database that stores the files", remedy: form)

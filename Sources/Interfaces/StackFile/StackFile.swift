@@ -16,9 +16,10 @@ public enum StackFile {
     public var readFile: (String) -> [UInt8]?
     /// The absolute path of the directory that relative bind mounts start from; nil refuses them.
     public var directory: String?
-    /// False for a part of a stack, whose references to other parts cannot be checked.
+    /// Whether the files are a whole stack. False for a part of a stack, whose references to other parts
+    /// cannot be checked.
     var isWholeStack = true
-    /// False for values in which `$` has no meaning.
+    /// Whether variables are filled in; false for values in which `$` has no meaning.
     var fillsVariables = true
     /// True if the caller decides about refusals, which it then gets as errors among the warnings.
     var returnsRefusals = false
@@ -40,7 +41,7 @@ public enum StackFile {
     /// The file's name in diagnostics.
     public var fileName: String
     public var surroundings: Surroundings
-    /// Whether the name of its directory may serve as the stack's name.
+    /// Whether the name of the file's directory may serve as the stack's name.
     public var isInOwnDirectory = true
 
     public init(bytes: [UInt8], fileName: String, surroundings: Surroundings = Surroundings()) {
@@ -53,7 +54,7 @@ public enum StackFile {
   /// A stack, and the parts of its files that concern only the operator's machine.
   public struct Contents: Sendable {
     public var stack: Stack
-    /// By service; empty unless they were asked for.
+    /// The builds, by service; empty unless they were asked for.
     public var builds: [String: ImageBuild] = [:]
     /// With the builds: the names in each service's `depends_on`.
     public var dependencies: [String: [String]] = [:]
@@ -85,7 +86,7 @@ public enum StackFile {
     return (contents.stack, diagnostics)
   }
 
-  /// Like `parse(_:stackName:)`, with the services' `build`.
+  /// Parses like `parse(_:stackName:)`, with the services' `build`.
   ///
   /// - Parameter profiles: the active ones. If it is empty, the variable `COMPOSE_PROFILES` names them.
   public static func parse(
@@ -141,7 +142,7 @@ public enum StackFile {
 }
 
 extension StackFile.Surroundings {
-  /// The last part of its path.
+  /// The last part of the directory's path.
   var directoryName: String { directory?.split(separator: "/").last.map(String.init) ?? "" }
 
   /// Puts the home directory in place of a leading `~`, as Compose does. `readFile` does so by itself.

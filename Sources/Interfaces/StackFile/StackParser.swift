@@ -3,7 +3,7 @@ internal import YAMLReader
 /// Reads a stack's files by the variables' rules that they ask for. If they do not ask, it reads them by both rules,
 /// and refuses them unless the results agree.
 struct StackParser {
-  /// Gets the merged files.
+  /// A function that gets the merged files.
   typealias Read = (Element, Reading) -> StackFile.Contents
 
   /// The result of one set of rules.
@@ -27,7 +27,7 @@ struct StackParser {
   private let sources: [StackFile.Source]
   private let options: VariableOptions
   private let documents: [YAMLNode]
-  /// Nil if neither the command nor a file has chosen.
+  /// The rules for variables, or nil if neither the command nor a file has chosen.
   private let rules: VariableRules?
 
   /// - Throws: if a file is not a YAML mapping.

@@ -6,7 +6,7 @@ struct StackReader {
   let stackName: String
   let reading: Reading
   var readsBuilds = false
-  /// See `StackFile.Contents.inactiveServices`.
+  /// The inactive services: see `StackFile.Contents.inactiveServices`.
   var inactiveServices: [String: [String]] = [:]
 
   private static let keys = Keys(

@@ -5,7 +5,7 @@
 enum SwarmInterpolation {
   typealias Failure = Interpolation.Failure
 
-  /// In the order in which Docker searches a whole reference for them.
+  /// The operators, in the order in which Docker searches a whole reference for them.
   private static let operators = [":-", "-", ":?", "?"].map { Array($0.utf8) }
 
   static func expand(_ text: ArraySlice<UInt8>, variables: (String) -> String?, onUnset: (String) -> Void)

@@ -3,7 +3,7 @@ internal import Timing
 
 /// Reads the labels `tercet.before-update` and `tercet.after-update`.
 enum UpdateCommandReader {
-  /// Nil if the service has neither.
+  /// The update commands, or nil if the service has neither.
   ///
   /// - Parameters:
   ///   - labels: its `deploy.labels`, with their places.

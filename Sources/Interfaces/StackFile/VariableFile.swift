@@ -3,13 +3,13 @@ internal import Quantities
 
 /// A file that supplies a stack file's variables: an `--env-file`, or `.env`. No diagnostic shows a value.
 public struct VariableFile {
-  /// Of the file together with the values that it refers to.
+  /// The size limit of the file together with the values that it refers to.
   static let maximumBytes = 1 << 20
   private static let tooLarge = "the variables are larger than \(SizeText(bytes: maximumBytes))"
 
   /// The file's name in diagnostics.
   public let name: String
-  /// Nil if the file exists, but cannot be read.
+  /// The file's content, or nil if the file exists, but cannot be read.
   let bytes: [UInt8]?
 
   public init(name: String, bytes: [UInt8]?) {

@@ -1,13 +1,13 @@
 /// The program whose reading of `.env`, `env_file`, empty values and `$` a stack's files want.
 public enum VariableRules: String, CaseIterable, Sendable {
-  /// As `docker compose` reads them.
+  /// The variables are read as `docker compose` reads them.
   case compose
-  /// As `docker stack` reads them.
+  /// The variables are read as `docker stack` reads them.
   case swarm
 
   static let key = "x-variable-rules"
 
-  /// For messages.
+  /// The program's name, for messages.
   var programName: String { self == .compose ? "Compose" : "Swarm" }
 
   /// The choice of the last file that has the key. The value cannot be a variable: it decides how those are read.

@@ -12,7 +12,7 @@ final class VariableUse {
     }
 
     let source: Source
-    /// Nil if the text is refused, the variable is not set, or the override is ignored.
+    /// The value, or nil if the text is refused, the variable is not set, or the override is ignored.
     let value: String?
   }
 
@@ -22,7 +22,7 @@ final class VariableUse {
   /// Compose defines `COMPOSE_PROJECT_NAME` itself.
   var stackName: String?
   private(set) var results: [Place: Result] = [:]
-  /// By the path of each service's `environment`.
+  /// The environments, by the path of each service's `environment`.
   private(set) var environments: [String: [String: EnvironmentValue]] = [:]
   private(set) var inserted = InsertedValues()
   private var insertedPlaces: Set<Place> = []
@@ -60,7 +60,8 @@ final class VariableUse {
 
 /// The keys whose values come from a variable or an `env_file`, in whole or in part. Such a value may be a secret.
 public struct InsertedValues: Sendable {
-  /// Such as `services.web.command` and `services.web.environment.TOKEN`. A long path is abbreviated.
+  /// The paths of the values, such as `services.web.command` and `services.web.environment.TOKEN`. A long
+  /// path is abbreviated.
   public private(set) var paths: Set<String> = []
 
   public init() {}

@@ -13,7 +13,7 @@ enum VolumeBackupReader {
       "processes": "leave it out: it is only for databases",
     ])
 
-  /// Sorted by name; nil if there are none.
+  /// The volumes, sorted by name; nil if there are none.
   static func read(_ definitions: VolumeDefinitions, in stack: Stack, secrets: SecretDefinitions)
     -> [VolumeSpecification]?
   {

@@ -6,14 +6,14 @@ internal import NIOHTTP1
 // A user of the machine who has an operator's name has that operator's role.
 
 extension SwarmView {
-  /// Nil for a client that may only read.
+  /// The client's grant, or nil for a client that may only read.
   var grant: Grant? {
     guard case .success = author else { return nil }
     guard let user else { return .admin }
     return state.access.operators[user]?.grant
   }
 
-  /// Such a client also sees the values that others get masks for.
+  /// A client that may write also sees the values that others get masks for.
   ///
   /// - Parameter stack: nil for an object outside any stack.
   func mayWrite(to stack: String?) -> Bool {
@@ -75,7 +75,8 @@ extension SwarmView {
 }
 
 extension APIRequest {
-  /// Whether it asks the engine only for its version or for a registry's answer, as a deployment does.
+  /// Whether the request asks the engine only for its version or for a registry's answer, as a deployment
+  /// does.
   var isEngineLookup: Bool {
     isRead ? path == ["version"] || path.first == "distribution" && !path.contains("..") : path == ["auth"]
   }

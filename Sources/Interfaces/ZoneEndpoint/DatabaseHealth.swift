@@ -178,17 +178,17 @@ public struct DatabaseHealthReport: Hashable, Codable, Sendable {
   /// The node that answers, and whose server is described.
   public var node: String
   public var database: String
-  /// `primary` or `replica` when log and server agree on it, otherwise `none`.
+  /// The role: `primary` or `replica` when log and server agree on it, otherwise `none`.
   public var role: Role
   public var state: ServerState
-  /// As in `DatabaseStatus.mode`.
+  /// The mode, as in `DatabaseStatus.mode`.
   public var mode: DatabaseStatus.Mode
   public var epoch: UInt64
-  /// Missing without data.
+  /// The timeline; missing without data.
   public var timeline: UInt64?
   /// Whether this server takes writes.
   public var writable: Bool
-  /// The WAL position that it has written or replayed.
+  /// The WAL position that the server has written or replayed.
   public var position: String?
   /// A replica's lag in bytes behind the primary's last reported position; missing if unknown.
   public var lag: UInt64?
@@ -196,7 +196,7 @@ public struct DatabaseHealthReport: Hashable, Codable, Sendable {
   public var streaming: Bool?
   /// The standby that a primary's commits wait for.
   public var synchronousStandby: String?
-  /// As in `DatabaseStatus.Server`; missing while the state is `unknown`.
+  /// The server's health, as in `DatabaseStatus.Server`; missing while the state is `unknown`.
   public var health: DatabaseStatus.Server.Health?
   public var fenced: Bool?
 }

@@ -15,7 +15,7 @@ final class EndpointHandler: ChannelDuplexHandler {
   typealias OutboundOut = ByteBuffer
 
   private let routes: EndpointRoutes
-  /// Nil for the purger, which needs the manager's view for each purge.
+  /// The batcher, or nil for the purger, which needs the manager's view for each purge.
   private let batcher: PurgeBatcher?
   private var context: ChannelHandlerContext?
   private var names: EndpointNames
@@ -41,7 +41,7 @@ final class EndpointHandler: ChannelDuplexHandler {
   private struct Reading {
     let head: HTTPRequestHead
     var bodyBytes = 0
-    /// Kept for batches only.
+    /// The body is kept for batches only.
     var body = ByteBuffer()
 
     var isBatch: Bool { head.method == .POST && head.uri.hasPrefix(EndpointRoutes.batchPath) }

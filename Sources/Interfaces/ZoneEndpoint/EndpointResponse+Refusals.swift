@@ -10,7 +10,7 @@ extension EndpointResponse {
     )
   }
 
-  /// Such as `BAN` or `PURGEKEYS`, which only a site's own VCL gives a meaning.
+  /// The response to a method such as `BAN` or `PURGEKEYS`, which only a site's own VCL gives a meaning.
   static func unknownMethod(isPurger: Bool) -> EndpointResponse {
     let bans =
       isPurger

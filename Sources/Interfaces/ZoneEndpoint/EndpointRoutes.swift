@@ -13,7 +13,8 @@ struct EndpointRoutes: Sendable {
   let gateway: any ManagerGateway
   let registry: MetricsRegistry
   let metrics: EndpointMetrics
-  /// It serves the purger's socket, where file permissions and the stacks' networks decide who may connect.
+  /// Whether this instance serves the purger's socket, where file permissions and the stacks' networks decide
+  /// who may connect.
   var isPurger = false
 
   private static let readMethods = "GET, HEAD, OPTIONS"
@@ -72,7 +73,7 @@ public struct ManagerHealth: Hashable, Codable, Sendable {
   public var node: String
   /// The manager knows a leader and its state is current. Status 200, otherwise 503.
   public var healthy: Bool
-  /// Missing while none is known.
+  /// The leader; missing while none is known.
   public var leader: String?
   public var term: UInt64
   public var appliedIndex: UInt64

@@ -22,7 +22,8 @@ struct PurgeForwarding {
     }
   }
 
-  /// For the zone endpoint, which serves all stacks and so passes on only the listed headers.
+  /// Creates the forwarding for the zone endpoint, which serves all stacks and so passes on only the listed
+  /// headers.
   init(_ head: HTTPRequestHead, listed: [String], hosts: [String?], state: State) {
     let headers = Headers(head, listed: listed)
     omission = headers.unreadPattern
@@ -43,7 +44,7 @@ struct PurgeForwarding {
     }
   }
 
-  /// For a stack's purger, whose requests reach only that stack's caches.
+  /// Creates the forwarding for a stack's purger, whose requests reach only that stack's caches.
   init(_ head: HTTPRequestHead, purger: Purger, stack: String, state: State) {
     let headers = Headers(head, listed: purger.headers ?? [])
     omission = headers.unreadPattern
@@ -98,7 +99,7 @@ extension PurgeForwarding {
   private struct Headers {
     private let head: HTTPRequestHead
     private(set) var listed: [Setting] = []
-    /// Those that are neither listed nor harmless.
+    /// The headers that are neither listed nor harmless.
     private(set) var unlisted: [Setting] = []
     private(set) var keys: [Setting] = []
 

@@ -114,7 +114,7 @@ package enum PurgeTarget {
 }
 
 extension String {
-  /// Whether it contains U+FFFD. Checking its first byte, which few URLs contain, is the fast path.
+  /// Whether the text contains U+FFFD. Checking its first byte, which few URLs contain, is the fast path.
   var holdsReplacement: Bool {
     hasByte(0xEF) && unicodeScalars.contains("\u{fffd}")
   }

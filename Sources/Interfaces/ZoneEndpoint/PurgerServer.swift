@@ -46,7 +46,7 @@ public struct PurgerServer: Service {
     await connections.quiesce(within: .seconds(2), on: group.any())
   }
 
-  /// Nil when cancelled.
+  /// The listening channel, or nil when cancelled.
   private func listenWhenPossible(_ connections: ConnectionSet) async -> (any Channel)? {
     var lastReason: String?
     return try? await waitFor(every: .seconds(2)) { () -> (any Channel)? in

@@ -14,7 +14,7 @@ public import Timing
 public struct ZoneEndpointServer: Service {
   public struct Configuration: Sendable {
     public var host: String
-    /// 0 picks a free port.
+    /// The port; 0 picks a free port.
     public var port: Int
     /// Clients from elsewhere get 403.
     public var allowed: NetworkList

@@ -7,13 +7,14 @@ import Foundation
 package struct AddressPattern {
   /// The host with its wildcards; nil for every host.
   private let host: String?
-  /// It lacks its first slash if it can match anywhere, as `*.css` does.
+  /// The pattern's path. It lacks its first slash if it can match anywhere, as `*.css` does.
   private let path: String
   private let isRegularExpression: Bool
 
   private static let marks = Array("*^$+\\[({".utf8)
 
-  /// Nil if the text looks like one URL. Brackets, parentheses and `+` alone are common in URLs, above all in a query.
+  /// Returns nil if the text looks like one URL. Brackets, parentheses and `+` alone are common in URLs,
+  /// above all in a query.
   package init?(_ text: String) {
     guard !text.allBytes({ !Self.marks.contains($0) }) else { return nil }
     let beforeQuery = text.prefix { $0 != "?" }

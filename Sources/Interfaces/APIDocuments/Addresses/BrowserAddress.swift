@@ -9,9 +9,9 @@ import Foundation
 package struct BrowserAddress: Sendable {
   /// A URL as a cache knows it.
   package struct Spelling: Sendable {
-    /// Nil for every host.
+    /// The host, or nil for every host.
     package let host: String?
-    /// With the query.
+    /// The path, with the query.
     package let path: String
 
     package var purge: Purge { .address(host: host, path: path) }
@@ -21,11 +21,11 @@ package struct BrowserAddress: Sendable {
   package struct Refusal: Error, CustomStringConvertible {
     package enum Reason: Equatable, Sendable {
       case notAnAddress, notUnicode, severalAddresses
-      /// With the ban that removes the pages that the pattern matches.
+      /// The address is a pattern, with the ban that removes the pages that the pattern matches.
       case pattern(ban: String)
     }
 
-    /// Shortened, and without a login or a control character.
+    /// The address, shortened, and without a login or a control character.
     package let text: String
     package let reason: Reason
 
@@ -133,7 +133,8 @@ package struct BrowserAddress: Sendable {
     }
   }
 
-  /// By the URL Standard's path and query states. Browsers differ in whether they escape `^` and `|` in a path.
+  /// The paths that browsers request, by the URL Standard's path and query states. Browsers differ in whether
+  /// they escape `^` and `|` in a path.
   private static func requestedPaths(of path: String) -> [String] {
     let mark = path.utf8.firstIndex(of: UInt8(ascii: "?")) ?? path.endIndex
     let query = escaping("'", in: String(decoding: path.utf8[mark...], as: UTF8.self).asRequested)
@@ -168,13 +169,13 @@ package struct BrowserAddress: Sendable {
 
 /// An address, cut into its parts without any check.
 struct AddressParts {
-  /// `http` or `https`; nil if the address names no scheme.
+  /// The scheme, `http` or `https`; nil if the address names no scheme.
   let scheme: String?
   /// Whether the scheme is followed by exactly two slashes. `http:///news` is more likely the result of an empty variable.
   let hasUsualScheme: Bool
   /// The host and port, without a login; nil for a path alone.
   let authority: String?
-  /// With the query. It begins with a slash after an authority.
+  /// The path, with the query. It begins with a slash after an authority.
   let path: String
 
   init(_ text: String) {

@@ -3,11 +3,12 @@ import Foundation
 
 /// The `Host` header for the host and port of an address (WHATWG URL Standard, section 3.5).
 struct BrowserHost {
-  /// In lower case and Punycode, without a final dot and without the scheme's default port.
+  /// The host as a browser requests it: in lower case and Punycode, without a final dot and without the
+  /// scheme's default port.
   let requested: String
-  /// The same with its final dot, which a browser keeps and many sites drop; nil if it has none.
+  /// The host with its final dot, which a browser keeps and many sites drop; nil if it has none.
   let withFinalDot: String?
-  /// As a client sends it that does not clean it up.
+  /// The host as a client sends it without cleaning it up.
   let written: String
 
   /// The endings of files that sites commonly serve, and of lists. None is a top-level domain.
@@ -19,7 +20,7 @@ struct BrowserHost {
 
   private static let forbidden = Array("#%/:<>?@[\\]^|".utf8)
 
-  /// Nil if a browser would refuse the authority, or if it is an IPv4 address in an unusual form.
+  /// Returns nil if a browser would refuse the authority, or if it is an IPv4 address in an unusual form.
   ///
   /// - Parameter scheme: nil if the address names none, so that both 80 and 443 count as default ports.
   init?(_ authority: String, scheme: String?) {

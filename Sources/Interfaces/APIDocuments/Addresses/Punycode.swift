@@ -53,7 +53,7 @@ package enum Punycode {
     return String(decoding: output, as: UTF8.self)
   }
 
-  /// Section 6.1.
+  /// The bias adaptation of section 6.1.
   private static func adaptedBias(_ damped: Int, count: Int) -> Int {
     var delta = damped + damped / count
     var bias = 0

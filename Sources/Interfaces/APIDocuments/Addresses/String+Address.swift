@@ -15,7 +15,8 @@ extension String {
     return String(scalars)
   }
 
-  /// The same, and without the quotes or angle brackets that enclose a URL in a mail or a spreadsheet.
+  /// The text without its blank edges, and without the quotes or angle brackets that enclose a URL in a mail
+  /// or a spreadsheet.
   var withoutPastedEdges: String {
     let text = withoutBlankEdges
     guard let first = text.first, let last = text.dropFirst().last, Self.enclosures[first] == last else {

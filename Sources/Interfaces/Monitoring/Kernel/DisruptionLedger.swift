@@ -10,7 +10,7 @@ struct DisruptionLedger {
     /// A container's ID, a systemd unit or another supervisor.
     var id: String
     var holder: Holder
-    /// Of a task.
+    /// The revision of a task.
     var revision: UInt64?
   }
 
@@ -35,12 +35,12 @@ struct DisruptionLedger {
   private static let exitTime = Duration.seconds(2)
   private static let maximumEvents = 2_000
 
-  /// Since the start of the daemon. The machine's total includes the kills that a group explains.
+  /// The totals since the start of the daemon. The machine's total includes the kills that a group explains.
   private(set) var totals: [Key: UInt64] = [:]
   private var values: [Source: [Kind: UInt64]] = [:]
   private var events: [Event] = []
 
-  /// Returns the increase. A counter that has fallen has started again at zero.
+  /// Notes a counter's value, and returns the increase. A counter that has fallen has started again at zero.
   ///
   /// - Parameter initial: the value that the first reading is compared with; nil if that reading counts nothing.
   @discardableResult
@@ -104,7 +104,8 @@ struct DisruptionLedger {
     }
   }
 
-  /// In the order of their first events. A kill that only the machine has counted waits for a group to explain it.
+  /// The disruptions, in the order of their first events. A kill that only the machine has counted waits for
+  /// a group to explain it.
   func disruptions(at now: ContinuousClock.Instant) -> [NodeMonitoring.Disruption] {
     var found: [NodeMonitoring.Disruption] = []
     for event in events where event.source.holder != .machine || now - event.at >= Self.explanationTime {

@@ -13,16 +13,16 @@ actor KernelWatch {
 
   private struct Container {
     var source: Source
-    /// It has started after the daemon, so its counters have started at zero.
+    /// True if the container has started after the daemon, so its counters have started at zero.
     var isNew: Bool
     var hasExited = false
-    /// Nil until the engine has named the container's process.
+    /// The container's control group, or nil until the engine has named the container's process.
     var group: KernelFiles.Group?
   }
 
   private static let interval = Swift.Duration.seconds(5)
   private static let roundsForLimits = 3
-  /// Of one container. The workers of one program have similar numbers of open files.
+  /// The most processes of one container. The workers of one program have similar numbers of open files.
   private static let maximumProcesses = 16
   /// A lower use is not reported, so that the document of an idle node does not grow.
   private static let reportedShare = 0.8

@@ -24,7 +24,7 @@ actor FailedRequestStore {
 
   private let directory: SealedDirectory
   private let maximumBytes: Int
-  /// The oldest first.
+  /// The files of each service, the oldest first.
   private var files: [ServiceName: [File]] = [:]
 
   init(directory path: String, secret: String, maximumBytes: Int = 64 << 20) {

@@ -3,13 +3,13 @@ import LoadBalancer
 
 /// One service's traffic at this node's HAProxy, between two readings.
 struct ServiceTraffic {
-  /// For the status classes 1xx to 5xx.
+  /// The numbers of responses for the status classes 1xx to 5xx.
   private(set) var responses: [UInt64] = [0, 0, 0, 0, 0]
   private(set) var connections: UInt64 = 0
   /// The times of the requests that have entered at this node.
   private(set) var responseTimes = ResponseTimes()
   private var forwardedTimes = ResponseTimes()
-  /// At the later reading.
+  /// The requests in flight at the later reading.
   private(set) var requestsInFlight = 0
 
   var requests: UInt64 { responses.reduce(0, &+) }

@@ -22,7 +22,8 @@ actor UsageSampler {
   private var windows: [ServiceName: ResponseWindow] = [:]
   private var traffic: Traffic?
   private var isReadingTraffic = false
-  /// Nil before the first observation: failures from before the manager's start are not counted again.
+  /// The last observed containers, or nil before the first observation: failures from before the manager's
+  /// start are not counted again.
   private var containers: [ContainerObservation]?
   private var failed: Set<String> = []
   /// The unhealthy containers that may still recover. They count only when their task is replaced.
@@ -81,7 +82,7 @@ actor UsageSampler {
       } else if observed.contains(where: { $0.container == id && !$0.hasExited && $0.health == .unhealthy }) {
         continue
       } else {
-        // It has recovered, or its exit counts instead.
+        // The task has recovered, or its exit counts instead.
         failed.remove(id)
       }
       ailing[id] = nil

@@ -26,7 +26,7 @@ package struct AlertWatch: Sendable {
 
   package init() {}
 
-  /// Returns the alerts that it has opened.
+  /// Evaluates the rules, and returns the alerts that it has opened.
   ///
   /// - Parameters:
   ///   - nodes: this node's measurements and its peers'.

@@ -40,7 +40,7 @@ extension ProblemDetail {
     }
   }
 
-  /// See `Finding.topic`.
+  /// The topic: see `Finding.topic`.
   var topic: String? {
     let subject = subject ?? ""
     return switch code {

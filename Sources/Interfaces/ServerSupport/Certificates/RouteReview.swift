@@ -25,7 +25,7 @@ package struct RouteReview: Sendable {
     isExplicit || openings.isEmpty ? nil : openings.joined(separator: ", and ")
   }
 
-  /// For an intent that has been applied.
+  /// The warnings for an intent that has been applied.
   package var openingWarnings: [DeployWarning] { openings.map { DeployWarning(.requestedRemoval, $0) } }
 
   package static func isNeeded(for intent: Intent, in state: State) -> Bool {
@@ -102,9 +102,10 @@ package struct RouteReview: Sendable {
   /// A host's certificate.
   private struct Origin: Hashable {
     let stack: String
-    /// Those that `tercet.route.certificate` names.
+    /// The secrets that `tercet.route.certificate` names.
     let secrets: [SecretID]
-    /// Nil while the cluster has only a self-signed certificate of its own making, or none.
+    /// The certificate and its key, or nil while the cluster has only a self-signed certificate of its own
+    /// making, or none.
     let pair: CertificatePair?
   }
 

@@ -257,7 +257,7 @@ extension Problem {
 }
 
 extension ProblemCode {
-  /// Whether it can last for days, and does not tell that visitors get errors.
+  /// Whether the problem can last for days, and does not tell that visitors get errors.
   fileprivate var sparesVisitors: Bool {
     switch self {
     case .featureLevelHeld, .managerChangeWaiting, .restartDue, .fallbackUsed, .receiverFailing,
@@ -276,7 +276,7 @@ extension ProblemCode {
     }
   }
 
-  /// Whether the leader reports it about the cluster, and not about its own node.
+  /// Whether the leader reports the problem about the cluster, and not about its own node.
   fileprivate var isClusterWide: Bool {
     switch self {
     case .managerChangeWaiting, .featureLevelHeld, .taskUnplaceable, .taskRestartLimit, .restartUnstated,

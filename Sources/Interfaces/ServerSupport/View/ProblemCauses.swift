@@ -40,7 +40,7 @@ struct ProblemCauses {
     return details
   }
 
-  /// It stands for several problems, and is not among `ClusterStatus.problems`.
+  /// A lost quorum stands for several problems, and is not among `ClusterStatus.problems`.
   private static func lostQuorum(in status: ClusterStatus) -> [Problem] {
     let voters = status.managers.filter { $0.part == .voter }
     let reached = voters.count { $0.reachable && $0.diagnostic == nil }
@@ -52,7 +52,7 @@ struct ProblemCauses {
     return [Problem(.noQuorum, message)]
   }
 
-  /// Each stands for the loss of its nodes, and is not among `ClusterStatus.problems`.
+  /// Each problem stands for the loss of its nodes, and is not among `ClusterStatus.problems`.
   private static func lostZones(in status: ClusterStatus) -> [Problem] {
     Dictionary(grouping: status.nodes, by: \.zone).sorted { $0.key < $1.key }
       .filter { _, nodes in nodes.count > 1 && nodes.allSatisfy { $0.health == .lost } }
@@ -97,7 +97,7 @@ struct ProblemCauses {
     let candidates: [Int?]
     switch problem.code {
     case .noQuorum, .nodeDrained, .nodeCertificateInvalid, .nodeRejected: candidates = []
-    // It needs its own remedy, whatever else is wrong.
+    // This problem needs its own remedy, whatever else is wrong.
     case .managerQuarantined, .managerReverted, .databaseCopyBehind, .databaseHistoriesConflict:
       candidates = []
     case .logStoreDamaged, .logStoreRefused, .diskFilling, .nodeCertificateExpiring: candidates = []
@@ -199,7 +199,7 @@ struct ProblemCauses {
       candidates = [
         outage, sibling(.mountFailed), origin.flatMap(outage(of:)), databaseOutage(behind: problem.subject),
       ]
-    // It outlasts the loss of a node that has caused it, and has remedies of its own.
+    // This problem outlasts the loss of a node that has caused it, and has remedies of its own.
     case .serviceBeganEmpty: candidates = []
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
     case .taskUnplaceable:

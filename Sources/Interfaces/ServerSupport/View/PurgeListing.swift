@@ -47,7 +47,7 @@ package struct PurgeListing {
     return records.reversed()
   }
 
-  /// Nil if the operator may see nothing of the entry.
+  /// The entry's record, or nil if the operator may see nothing of the entry.
   private func record(of entry: HistoryRecord, command: [UInt8]?) -> PurgeLog.Record? {
     var record = PurgeLog.Record(
       index: entry.index, wallClockMilliseconds: entry.wallClockMilliseconds, origin: entry.origin)

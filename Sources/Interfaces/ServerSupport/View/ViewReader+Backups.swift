@@ -4,7 +4,7 @@ import Manager
 import Timing
 
 extension ViewReader {
-  /// Nil for a database without `backup:`.
+  /// The status of the backups, or nil for a database without `backup:`.
   func backupStatus(of database: Database) -> BackupStatus? {
     guard let settings = database.specification.backup else { return nil }
     let name = database.specification.name

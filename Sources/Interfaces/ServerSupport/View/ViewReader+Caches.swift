@@ -84,7 +84,8 @@ extension ViewReader {
     return cache.node == view.node && unheard > Self.usualSilence ? max(lacking, unheard) : lacking
   }
 
-  /// Zero if `start` is in the future: other managers' clocks may be arbitrarily wrong.
+  /// The time from `start` to `end`, or zero if `start` is in the future: other managers' clocks may be
+  /// arbitrarily wrong.
   private static func milliseconds(from start: Int64, to end: Int64) -> Int {
     guard start < end else { return 0 }
     let (elapsed, overflow) = end.subtractingReportingOverflow(start)

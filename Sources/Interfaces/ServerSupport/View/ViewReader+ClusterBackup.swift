@@ -4,7 +4,7 @@ import Manager
 internal import Timing
 
 extension ViewReader {
-  /// Enough for the loss of a node and a few retries.
+  /// Enough time for the loss of a node and a few retries.
   private static let exportOverdueSeconds: Int64 = 300
 
   /// The export that the cluster stores in this repository.
@@ -18,12 +18,12 @@ extension ViewReader {
     return export
   }
 
-  /// Nil while it is disabled.
+  /// The status of the cluster backup, or nil while it is disabled.
   var clusterBackup: BackupStatus? {
     state.clusterBackup.settings.map(clusterBackup(in:))
   }
 
-  /// Also while the first settings are on trial, and after their rejection.
+  /// The status of the cluster backup, also while the first settings are on trial, and after their rejection.
   var clusterBackupProgress: BackupStatus? {
     let backup = state.clusterBackup
     return clusterBackup ?? (backup.isActive || backup.rejection != nil ? clusterBackup(in: .blank) : nil)
@@ -55,7 +55,7 @@ extension ViewReader {
 
   // MARK: Advice
 
-  /// Nil for an empty cluster without a backup.
+  /// The cluster's recoverability, or nil for an empty cluster without a backup.
   func recoverability(_ status: ClusterStatus) -> Recoverability? {
     guard status.clusterBackup != nil || !state.stacks.isEmpty else { return nil }
     let databases = status.databases.compactMap { database in database.backup.map { (database.name, $0) } }

@@ -99,7 +99,7 @@ extension ViewReader {
     }
   }
 
-  /// Nil unless a planned stop holds requests.
+  /// The text about held requests, or nil unless a planned stop holds requests.
   private func heldRequests(of database: String) -> String? {
     let holds = state.nodes.keys.flatMap { freshReport(of: $0)?.holds.holds ?? [] }
       .filter { $0.stop.database == database }
@@ -158,7 +158,7 @@ extension ViewReader {
     return hasSuccessor || (!isCurrent && !isOnlyCopy)
   }
 
-  /// `GET /v1/databases/NAME/history`; nil if there is no such database.
+  /// The answer to `GET /v1/databases/NAME/history`; nil if there is no such database.
   package func history(ofDatabase name: String) -> DatabaseHistory? {
     guard let database = state.databases[name] else { return nil }
     return DatabaseHistory(

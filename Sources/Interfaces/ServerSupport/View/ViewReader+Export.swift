@@ -2,7 +2,7 @@ package import APIDocuments
 import Cluster
 
 extension ViewReader {
-  /// `GET /v1/export`. `ExportedParts` lists the parts of the state that it reads.
+  /// The answer to `GET /v1/export`. `ExportedParts` lists the parts of the state that it reads.
   package var export: ClusterExport {
     func definition(_ id: SecretID, _ version: String) -> SecretDefinition {
       SecretDefinition(id, version: version, content: state.secrets[id]?.content(of: version))

@@ -147,7 +147,7 @@ extension ViewReader {
     return loss
   }
 
-  /// It assumes that the database has a copy in sync wherever it can have one.
+  /// The forecast assumes that the database has a copy in sync wherever it can have one.
   private func outage(of database: Database, without zone: String, keepsQuorum: Bool) -> String? {
     let zones = database.specification.zones.filter(runsDatabases)
     guard zones.contains(zone) else { return nil }
@@ -163,7 +163,7 @@ extension ViewReader {
 }
 
 extension Stack {
-  /// As a deploy submits it, after it has uploaded the large contents.
+  /// The stack as a deploy submits it, after the deploy has uploaded the large contents.
   package var withoutPlaceholders: Stack {
     var stack = self
     for (place, secret) in (secrets ?? []).enumerated() where secret.placeholderBytes != nil {
@@ -172,8 +172,8 @@ extension Stack {
     return stack
   }
 
-  /// With contents of the sizes that the placeholders state, so that the limits of the secrets apply. Beyond the limit
-  /// of all secrets the deploy is refused anyway.
+  /// The stack with contents of the sizes that the placeholders state, so that the limits of the secrets
+  /// apply. Beyond the limit of all secrets the deploy is refused anyway.
   fileprivate var fillingPlaceholders: Stack {
     var stack = self
     var total = 0

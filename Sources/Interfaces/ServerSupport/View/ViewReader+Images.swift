@@ -23,7 +23,8 @@ extension ViewReader {
     }
   }
 
-  /// One for each node and image. An image that a node is still getting counts only once the service has settled.
+  /// One problem for each node and image. An image that a node is still getting counts only once the service
+  /// has settled.
   var imageAdvice: [Problem] {
     var seen: Set<[String]> = []
     return state.services.flatMap { name, service in

@@ -4,7 +4,7 @@ import Manager
 import Timing
 
 extension ViewReader {
-  /// Sorted by stack.
+  /// The ingresses, sorted by stack.
   var ingresses: [IngressStatus] {
     state.ingresses.map { stack, ingress in
       var status = IngressStatus(

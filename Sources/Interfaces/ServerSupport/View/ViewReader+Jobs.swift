@@ -13,7 +13,7 @@ extension ViewReader {
 
   var jobs: [JobStatus] { state.jobs.keys.compactMap(job) }
 
-  /// Nil for an ordinary service.
+  /// The job's status, or nil for an ordinary service.
   func job(_ name: ServiceName) -> JobStatus? {
     guard let record = state.jobs[name], let service = state.services[name]?.specification,
       let job = service.job
@@ -41,7 +41,7 @@ extension ViewReader {
     return status
   }
 
-  /// `GET /v1/jobs/STACK/SERVICE/history`; nil if there is no such job.
+  /// The answer to `GET /v1/jobs/STACK/SERVICE/history`; nil if there is no such job.
   package func history(ofJob name: ServiceName) -> JobHistory? {
     state.jobs[name].map {
       JobHistory(

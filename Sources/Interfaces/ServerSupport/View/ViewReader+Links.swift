@@ -28,7 +28,7 @@ extension ViewReader {
     isUnheard(node) ? "progress unknown" : "waiting for node \(node)"
   }
 
-  /// One for each pair of running managers of which at least one does not hear the other.
+  /// One problem for each pair of running managers of which at least one does not hear the other.
   var linkProblems: [Problem] {
     let names = state.nodes.keys.filter(takesPart)
     return names.flatMap { one in
@@ -48,7 +48,7 @@ extension ViewReader {
     return runs ? "\(listener) does not hear \(sender)" : nil
   }
 
-  /// Nil if the manager is silent, or has only just started.
+  /// The peers that the node misses, or nil if the manager is silent, or has only just started.
   private func missedPeers(of node: String, within limit: Duration = Self.heardWithin) -> [String]? {
     view.reports.first { $0.age < limit && $0.report.description.name == node }?.report.unheard
   }

@@ -16,7 +16,8 @@ extension ViewReader {
     }
   }
 
-  /// Each name once: a manager that is being replaced counts until its successor votes.
+  /// The managers' endpoints, with each name once: a manager that is being replaced counts until its
+  /// successor votes.
   package func managerEndpoints(configured: [ManagerMember]) -> [NodeEndpoint] {
     var result: [NodeEndpoint] = []
     for member in managerMembers(configured: configured)

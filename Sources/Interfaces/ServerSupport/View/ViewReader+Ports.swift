@@ -3,7 +3,8 @@ import Cluster
 // Published ports on which nothing listens.
 
 extension ViewReader {
-  /// One for each service, as in "service shop/web: nothing listens on port 90 (published as 9090) on a, b".
+  /// One problem for each service, as in "service shop/web: nothing listens on port 90 (published as 9090) on
+  /// a, b".
   var portProblems: [Problem] {
     state.services.keys.compactMap { name in
       let tasks = state.tasks(of: name).filter {
@@ -16,7 +17,7 @@ extension ViewReader {
     }
   }
 
-  /// Nil unless the task has a closed port, listens elsewhere, or waits for a port.
+  /// The message, or nil unless the task has a closed port, listens elsewhere, or waits for a port.
   func closedPortMessage(of task: DesiredTask) -> String? {
     guard let report = report(of: task.id) else { return nil }
     guard report.closedPorts.isEmpty, report.strayListeners.isEmpty else {

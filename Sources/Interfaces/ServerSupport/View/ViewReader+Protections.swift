@@ -2,8 +2,8 @@ import Cluster
 import MonitoringLabels
 
 extension ViewReader {
-  /// One for each service whose protections have no effect. Such a service comes from an earlier release, an export or
-  /// an automatic rollback, because a deploy of its file is refused.
+  /// One problem for each service whose protections have no effect. Such a service comes from an earlier
+  /// release, an export or an automatic rollback, because a deploy of its file is refused.
   var protectionProblems: [Problem] {
     let services = state.services.values.map(\.specification)
     return state.services.compactMap { name, deployed in

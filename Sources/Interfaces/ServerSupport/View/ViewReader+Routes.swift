@@ -73,7 +73,7 @@ extension ViewReader {
       }
   }
 
-  /// Those of the certificates that `tercet.route.certificate` names, which no order will repair.
+  /// The problems of the certificates that `tercet.route.certificate` names, which no order will repair.
   func problems(ofRoutes routes: [RouteStatus]) -> [Problem] {
     routes.hosts.compactMap { route in
       let managed = route.certificate.flatMap { state.certificates[$0] }

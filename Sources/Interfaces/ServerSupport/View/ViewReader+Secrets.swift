@@ -2,7 +2,7 @@ package import APIDocuments
 import Cluster
 
 extension ViewReader {
-  /// `GET /v1/secrets`.
+  /// The answer to `GET /v1/secrets`.
   package var secretList: SecretList {
     let users = SecretUsers(in: state)
     let provided = certificateFiles

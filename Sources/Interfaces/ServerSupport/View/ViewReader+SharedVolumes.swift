@@ -2,7 +2,7 @@ package import APIDocuments
 import Cluster
 
 extension ViewReader {
-  /// All, or those that one stack declares or mounts; sorted by name.
+  /// All shared volumes, or those that one stack declares or mounts; sorted by name.
   package func sharedVolumes(ofStack stack: String? = nil) -> [SharedVolumeStatus] {
     let volumes = stack.map(state.sharedVolumes(concerning:)) ?? state.sharedVolumes.values
     return volumes.map(status(of:)).sorted { $0.name < $1.name }

@@ -10,7 +10,7 @@ extension ViewReader {
 
   package var status: ClusterStatus { status(measuredBy: []) }
 
-  /// `GET /v1/status`.
+  /// The answer to `GET /v1/status`.
   ///
   /// - Parameters:
   ///   - nodes: the measurements of this manager and its peers.
@@ -62,7 +62,7 @@ extension ViewReader {
     return status
   }
 
-  /// `GET /v1/services`.
+  /// The answer to `GET /v1/services`.
   package func serviceList(ofStack stack: String?) -> ServiceList {
     var list = ServiceList(
       appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
@@ -72,7 +72,7 @@ extension ViewReader {
     return list
   }
 
-  /// `GET /v1/watch`.
+  /// The report of `GET /v1/watch`.
   package func progress(ofStack stack: String?) -> ProgressReport {
     let nodes = state.nodes.values
     var report = ProgressReport(
@@ -84,7 +84,7 @@ extension ViewReader {
     report.unheard = unheard
     if case let stacks = stacksStoppingCaches, !stacks.isEmpty { report.stacksStoppingCaches = stacks }
     var certificates = certificates
-    // It may be the present time, which would make every report a change.
+    // The next order's time may be the present time, which would make every report a change.
     for place in certificates.indices { certificates[place].nextOrderMilliseconds = nil }
     if !certificates.isEmpty { report.certificates = certificates }
     if case let routes = routes(ofStack: stack), !routes.isEmpty { report.routes = routes }
@@ -114,7 +114,7 @@ extension ViewReader {
     return report
   }
 
-  /// `GET /v1/history`.
+  /// The answer to `GET /v1/history`.
   package func history(after index: Index) -> HistoryPage {
     HistoryPage(
       appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,

@@ -4,7 +4,7 @@ import Manager
 import Timing
 
 extension ViewReader {
-  /// `GET /v1/volumes`.
+  /// The answer to `GET /v1/volumes`.
   package var volumeList: VolumeList {
     let used = Dictionary(volumes().map { ($0.source, $0) }) { $1.backup == nil ? $0 : $1 }
     // A name that differs by service has a record for each, as `NAME of SERVICE`.

@@ -10,7 +10,7 @@ struct VisitorOutlook {
   let probes: [NodeMonitoring.Probe]
   let reader: ViewReader
 
-  /// Nil if nothing is published or probed.
+  /// The verdict, or nil if nothing is published or probed.
   var verdict: VisitorStatus? {
     let published = services.filter { !ports(of: $0).isEmpty }
     guard !published.isEmpty || !probes.isEmpty else { return nil }
@@ -62,7 +62,8 @@ struct VisitorOutlook {
       .map { "\(status.answeredBy) does not hear \($0)" }
   }
 
-  /// Those that should have a task running. A global service desires none once all its nodes are lost or drained.
+  /// The services that should have a task running. A global service desires none once all its nodes are lost
+  /// or drained.
   private var services: [ClusterStatus.Service] {
     status.services.filter { service in
       guard let specification = specification(of: service), specification.job == nil else { return false }

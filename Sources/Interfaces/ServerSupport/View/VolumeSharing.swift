@@ -28,7 +28,7 @@ struct VolumeSharing {
     }
   }
 
-  /// Without the services that cannot start at all, which the forecast names anyway.
+  /// The users by volume, without the services that cannot start at all, which the forecast names anyway.
   private var usersByVolume: [String: [User]] {
     var users: [String: [User]] = [:]
     for (name, deployed) in state.services {
@@ -69,7 +69,8 @@ struct VolumeSharing {
       + "`\(Service.movableLabel)` if the storage is shared, or \(otherwise)"
   }
 
-  /// Nil if all tasks end up on one node. Services that follow their volumes stay together if one of them writes, and a node fits them all.
+  /// The separate nodes, or nil if all tasks end up on one node. Services that follow their volumes stay
+  /// together if one of them writes, and a node fits them all.
   private func separateNodes(of users: [User]) -> Set<String>? {
     var nodes = Set(users.flatMap(\.nodes))
     let followers = users.filter(\.followsVolumes)

@@ -6,19 +6,20 @@ package struct VolumeUses {
   private struct Use {
     let service: ServiceName
     let isWriter: Bool
-    /// Only `tercet rollback` would mount the volume again.
+    /// Whether only `tercet rollback` would mount the volume again.
     let isFormer: Bool
     let isShared: Bool
   }
 
-  /// Stands for every slot. A service that was scaled down may be scaled up again, so each slot's volume is in use.
+  /// The number that stands for every slot. A service that was scaled down may be scaled up again, so each
+  /// slot's volume is in use.
   private static let anySlot = 987_654_321
 
   private let state: State
   private let operations: [ClusterOperation]
   private let history: MountHistory
   private var byName: [String: [Use]] = [:]
-  /// By the parts of the name between its slot numbers.
+  /// The uses, by the parts of the name between its slot numbers.
   private var bySlotPattern: [[String]: [Use]] = [:]
 
   package init(in state: State) {

@@ -7,7 +7,7 @@ internal import Synchronization
 
 /// Finds events by comparing a manager's views, keeps the latest, and passes them to `GET /events`.
 final class EventLog: Sendable {
-  /// As many as Docker keeps.
+  /// As many events as Docker keeps.
   private static let capacity = 256
   /// A client that falls further behind loses the oldest.
   private static let backlog = 4_096
@@ -35,7 +35,7 @@ final class EventLog: Sendable {
   /// Guards the order of events, which the watching task and each client's writes add to.
   private let guarded = Mutex(Guarded())
 
-  /// Milliseconds since 1970.
+  /// The current time, in milliseconds since 1970.
   static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
 
   var hasSubscribers: Bool { guarded.withLock { !$0.subscribers.isEmpty } }

@@ -9,7 +9,7 @@ internal import Support
 struct LogRequest: Equatable, Sendable {
   let service: ServiceName
   let serviceID: String
-  /// Nil for all.
+  /// The task, or nil for all.
   var task: TaskID?
   var nodes: [String] = []
   /// One task of the service for each node that has any.

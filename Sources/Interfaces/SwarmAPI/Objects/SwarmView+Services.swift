@@ -6,7 +6,8 @@ internal import Timing
 extension SwarmView {
   typealias NamedService = (name: ServiceName, state: ServiceState)
 
-  /// Without the jobs of update commands, which `docker stack deploy --prune` would try to remove.
+  /// All services, without the jobs of update commands, which `docker stack deploy --prune` would try to
+  /// remove.
   var allServices: [NamedService] {
     state.services.filter { $0.1.updatedService == nil }.map { ($0, $1) }
   }

@@ -6,7 +6,7 @@ internal import Timing
 // document it is rendered from the model, with its empty fields too, which scripts have read since the first release.
 
 extension SwarmView {
-  /// With all values: see `Masks`.
+  /// The specification with all values: see `Masks`.
   func specification(of service: NamedService) -> JSON {
     specification(
       of: service.state.specification, in: service.name.stack,
@@ -75,7 +75,7 @@ extension SwarmView {
     return value
   }
 
-  /// With the values of swarmkit's `api/defaults` where it has none, for `insertDefaults`.
+  /// The specification with the values of swarmkit's `api/defaults` where it has none, for `insertDefaults`.
   static func insertingDefaults(into specification: JSON) -> JSON {
     let second = 1_000_000_000
     let policy: JSON = [
@@ -94,7 +94,7 @@ extension SwarmView {
 extension Schema {
   /// A document of our own, in the form of one that a client wrote.
   func normalized(_ document: JSON) -> JSON {
-    // It fails only for a field that the schema lacks, which `ReadBackTests` rules out.
+    // Reading fails only for a field that the schema lacks, which `ReadBackTests` rules out.
     (try? read(document)) ?? document
   }
 }

@@ -14,7 +14,7 @@ indirect enum Schema: Sendable {
   struct Member: Sendable {
     enum Use: Equatable {
       case honoured
-      /// It is stored and read back. Without a warning if clients send it by themselves.
+      /// The field is stored and read back. Without a warning if clients send it by themselves.
       case withoutEffect(warning: String?)
       case refused(remedy: String)
     }
@@ -24,7 +24,7 @@ indirect enum Schema: Sendable {
     private(set) var use = Use.honoured
     /// Whether an empty value differs from none, as for a pointer in Go.
     private(set) var keepsEmpty: Bool
-    /// The value if it has none.
+    /// The value if the field has none.
     private(set) var standard: JSON?
 
     init(_ name: String, _ schema: Schema) {
@@ -77,7 +77,7 @@ indirect enum Schema: Sendable {
     return try read(value, at: path, warnings: &warnings)
   }
 
-  /// As Go reads it: keys match in any case, and null is absent.
+  /// Reads an object as Go does: keys match in any case, and null is absent.
   private static func read(
     _ given: [String: JSON], as members: [Member], at path: String, warnings: inout [DeployWarning]
   )

@@ -12,7 +12,7 @@ struct ServiceTranslation {
   let view: SwarmView
   let name: ServiceName
   private(set) var warnings: [DeployWarning] = []
-  /// Those of them that concern the number of replicas.
+  /// The warnings that concern the number of replicas.
   private(set) var replicaWarnings: [DeployWarning] = []
 
   /// The settings that could be read, but would do harm. The caller has to refuse them.

@@ -9,12 +9,12 @@ internal import NIOHTTP1
 /// stack ends as the later one's file has it.
 struct StackDeployment: Equatable, Sendable {
   let stack: String
-  /// The applied index when it began.
+  /// The applied index when the deployment began.
   let start: Int64
   /// Orders those that began at the same index.
   var draw = Int64.random(in: 0..<1 << 53)
 
-  /// See `Edit.deployment`.
+  /// The deployment's ID: see `Edit.deployment`.
   var id: UInt64 { start.magnitude }
 
   /// The stack whose services or networks Docker's client lists, as it does before it deploys them.

@@ -79,7 +79,7 @@ extension SwarmView {
 
     var isForced: Bool { old["TaskTemplate"]?["ForceUpdate"] != new["TaskTemplate"]?["ForceUpdate"] }
 
-    /// Nil if they stay.
+    /// The new number of replicas, or nil if it stays.
     var replicas: Int64? { old["Mode"] == new["Mode"] ? nil : new["Mode"]?["Replicated"]?["Replicas"]?.whole }
   }
 

@@ -5,17 +5,17 @@ internal import StackFile
 
 /// A request that changes the cluster, and its response if the change is accepted.
 struct Write: Equatable {
-  /// Nil if there is nothing to submit.
+  /// The edit, or nil if there is nothing to submit.
   var edit: Edit?
-  /// Submitted after the edit.
+  /// The intent that is submitted after the edit.
   var followUp: Intent?
   /// The write is made again with this image's digest, if its registry answers.
   var imageToResolve: ImageRequest?
   var status = HTTPResponseStatus.ok
   var reply: JSON?
-  /// For the daemon's log: Docker's client drops some of those in a reply.
+  /// The warnings for the daemon's log: Docker's client drops some of those in a reply.
   var warnings: [DeployWarning] = []
-  /// As in `ServiceTranslation`.
+  /// The warnings about replicas, as in `ServiceTranslation`.
   var replicaWarnings: [DeployWarning] = []
 
   /// Only the replies about services have a place for warnings.
