@@ -3,7 +3,7 @@ import ArgumentParser
 /// A deliberate bug that the simulator must find. Each is a patch under `Tests/Planted`.
 struct PlantedBug: Sendable {
   let name: String
-  /// The directory of its patch.
+  /// The directory of the bug's patch.
   let area: String
   let summary: String
   /// The name of the scenario that finds it soonest; nil if the other attacks find it at once.

@@ -91,7 +91,7 @@ enum Commit {
   /// Text to append to a line; empty if the commit is unknown.
   static var suffix: String { current.map { ", commit \($0)" } ?? "" }
 
-  /// From the checkout in which the program is run; nil outside of one.
+  /// The commit of the checkout in which the program is run; nil outside of one.
   static var current: String? {
     guard let head = try? String(contentsOfFile: ".git/HEAD", encoding: .utf8) else { return nil }
     let text = head.trimmingCharacters(in: .whitespacesAndNewlines)

@@ -12,7 +12,7 @@ struct CommandFailure: Error, Equatable {
   }
 
   var code: Code
-  /// Nil if everything has been printed already.
+  /// The message, or nil if everything has been printed already.
   var message: String?
 
   init(_ code: Code, _ message: String?) {

@@ -35,7 +35,7 @@ extension Tercet {
     return resolved + rest
   }
 
-  /// Nil if the command lacks the option, so that the error quotes what was typed.
+  /// The option's words, or nil if the command lacks the option, so that the error quotes what was typed.
   private static func option(for word: String, of command: any ParsableCommand.Type) -> [String]? {
     let name = word.prefix { $0 != "=" }
     guard let own = optionSynonyms[String(name)], helpMessage(for: command).contains("\(own) <") else {

@@ -27,7 +27,7 @@ struct UnknownCommand {
     "show-config": "inspect",
   ]
 
-  /// Nil if the line names only commands that exist.
+  /// Returns nil if the line names only commands that exist.
   ///
   /// - Parameter arguments: with their synonyms resolved.
   init?(in arguments: [String]) {

@@ -19,7 +19,7 @@ struct CertificateAdvice: Sendable {
 
   /// Runs until it is cancelled.
   func run() async {
-    // By serial number. A new leader asks again at once.
+    // The schedule, by serial number. A new leader asks again at once.
     var schedule: [String: (next: ContinuousClock.Instant, failures: Int)] = [:]
     while await nextTick(of: .seconds(5)) {
       let view = await runtime.view()

@@ -21,7 +21,7 @@ struct CertificateOrdering: ServiceLifecycle.Service {
     node = configuration.name
     self.runtime = runtime
     self.logger = logger
-    // In memory, unless the daemon may not write there.
+    // The directory is in memory, unless the daemon may not write there.
     let parent = geteuid() == 0 ? "/run" : configuration.dataDirectory
     lego = Lego(directory: "\(parent)/tercet-orders-\(configuration.cluster)-\(configuration.name)")
   }

@@ -86,7 +86,7 @@ extension DaemonConfiguration {
     NodeConnections(runtime: runtime, cluster: cluster, members: managers, store: store)
   }
 
-  /// Nil on a node without Docker.
+  /// The Swarm API's server, or nil on a node without Docker.
   func swarmServer(runtime: ManagerRuntime, drivers: Drivers, store: CredentialStore, logger: Logger)
     -> SwarmServer?
   {
@@ -100,7 +100,7 @@ extension DaemonConfiguration {
       attacher: ContainerAttacher(engine: engine) { try await runtime.attachOneOff($0) })
   }
 
-  /// Nil on a node without Docker, or one that keeps all images.
+  /// The image pruner, or nil on a node without Docker, or one that keeps all images.
   func imagePruner(runtime: ManagerRuntime, drivers: Drivers, logger: Logger) -> ImagePruner? {
     guard let seconds = docker?.imageRetentionSeconds, seconds > 0, let engine = drivers.containers else {
       return nil
@@ -108,7 +108,7 @@ extension DaemonConfiguration {
     return ImagePruner(engine: engine, runtime: runtime, retentionSeconds: seconds, logger: logger)
   }
 
-  /// Nil on a node without HAProxy.
+  /// The log of failed requests, or nil on a node without HAProxy.
   func failedRequestLog(runtime: ManagerRuntime, logger: Logger) -> FailedRequestLog? {
     haproxy.map {
       FailedRequestLog(
@@ -190,7 +190,7 @@ extension DaemonConfiguration {
       own: own, secretFile: cacheSecret ?? varnish?.secret, sites: sites, group: group, logger: logger)
   }
 
-  /// Resolved at the start: once an upgrade has replaced the file, the link names a deleted one.
+  /// The path is resolved at the start: once an upgrade has replaced the file, the link names a deleted one.
   private static let guardProgram = try? FileManager.default.destinationOfSymbolicLink(
     atPath: "/proc/self/exe")
 

@@ -11,7 +11,7 @@ import VolumeStore
 import struct Timing.DurationText
 
 extension Drivers {
-  /// Below the time for which a client waits for the whole answer.
+  /// The limit is below the time for which a client waits for the whole answer.
   private static let versionLimit = Duration.seconds(3)
 
   /// Asks each managed program now, so that the answer follows an upgrade. A failure is part of the answer.

@@ -16,7 +16,7 @@ extension Inspector {
     return missing ?? []
   }
 
-  /// None if JuiceFS is not installed.
+  /// The version of JuiceFS; none if JuiceFS is not installed.
   static func juiceFSVersion() async -> [ProgramVersion] {
     guard let path = Program.find("juicefs") else { return [] }
     do {
@@ -29,7 +29,7 @@ extension Inspector {
     }
   }
 
-  /// Nil if the machine makes none.
+  /// The machine's unattended upgrades, or nil if the machine makes none.
   static func unattendedUpgrades() async -> NodeInspection.UnattendedUpgrades? {
     guard Program.find("unattended-upgrade", fallback: "/usr/bin") != nil,
       let dump = try? await Program(["apt-config", "dump"]).run(outputLimit: 1 << 20)

@@ -52,7 +52,7 @@ struct Inspector: Sendable {
     return result
   }
 
-  /// With the start time of process 1: containers and namespaces share the kernel's boot ID.
+  /// The boot's ID, with the start time of process 1: containers and namespaces share the kernel's boot ID.
   private static var boot: String {
     func read(_ path: String) -> String { (try? String(contentsOfFile: path, encoding: .utf8)) ?? "" }
     let fields = read("/proc/1/stat").split(separator: ")").last?.split(separator: " ") ?? []
@@ -90,7 +90,8 @@ struct Inspector: Sendable {
     result.restartsDue = processes.dueRestarts
   }
 
-  /// Nil also if the driver does not answer in time. A node without JuiceFS runs no program for this.
+  /// The missing requirement. Nil also if the driver does not answer in time. A node without JuiceFS runs no
+  /// program for this.
   private func missingMountRequirement() async -> String? {
     guard let mounts = drivers.mounts else { return nil }
     let obstacle = try? await withDeadline(.seconds(3)) { await mounts.missingRequirement() }

@@ -12,7 +12,7 @@ import NIOCore
 struct LogStoreCheck {
   let configuration: DaemonConfiguration
 
-  /// For `--check`. Opens a copy, because opening a store migrates and checkpoints it.
+  /// Verifies the store for `--check`. It opens a copy, because opening a store migrates and checkpoints it.
   ///
   /// - Returns: why the store was not checked, unless there is none or its manager runs.
   /// - Throws: `DaemonFailure` if the manager would refuse the store.
@@ -63,7 +63,8 @@ struct LogStoreCheck {
       + "and start tercetd, which stops the site's containers. Then \(Self.recovery)"
   }
 
-  /// Nil unless the only manager is about to begin a log beside the databases of an earlier one.
+  /// The warning, or nil unless the only manager is about to begin a log beside the databases of an earlier
+  /// one.
   var missingLogWarning: String? {
     let files = FileManager.default
     guard isSoleManager, !files.fileExists(atPath: configuration.dataDirectory + "/raft.sqlite"),
@@ -85,7 +86,7 @@ struct LogStoreCheck {
     try? await OperatorClient(others).announce(notice)
   }
 
-  /// Nil for an error that does not concern the log.
+  /// The notice, or nil for an error that does not concern the log.
   private static func notice(of error: any Error) -> NodeMonitoring.RefusedStore? {
     var notice = NodeMonitoring.RefusedStore(reason: "\(error)")
     if error is RuntimeService.Halt {

@@ -10,7 +10,7 @@ struct DaemonConfigurationText {
   let cluster: String
   let node: ManagerMember
   let membership: Membership
-  /// They include the node, unless it is a worker.
+  /// The managers include the node, unless it is a worker.
   let managers: [ManagerMember]
   let dataDirectory: String
   /// The file from which the manager imports the authority's key.
@@ -108,7 +108,7 @@ struct DaemonConfigurationText {
       + "initialNetwork: {range: \(initialNetwork.range), mtu: \(initialNetwork.mtu)}\n\n"
   }
 
-  /// Also the name of its certificate's files.
+  /// The node's role, which is also the name of its certificate's files.
   var role: String { membership == .worker ? "worker" : "manager" }
 
   private func endpoint(_ port: Int) -> String { "\(bound.host):\(port)" }

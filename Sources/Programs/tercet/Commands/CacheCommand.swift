@@ -103,7 +103,7 @@ extension CacheStatus {
 }
 
 extension CacheCounts {
-  /// Such as `93.4%`; nil before the first request.
+  /// The hit ratio, such as `93.4%`; nil before the first request.
   fileprivate var hitRatio: String? {
     let requests = hits + misses
     guard requests > 0 else { return nil }

@@ -174,19 +174,19 @@ struct Change {
 struct ChangeReport: Encodable {
   let index: UInt64
   let outcome: IntentReply.Outcome
-  /// `done`, `detached`, `rolledBack`, `unfinished` or `failed`.
+  /// The result: `done`, `detached`, `rolledBack`, `unfinished` or `failed`.
   var result: String
-  /// Missing if there are none.
+  /// The warnings; missing if there are none.
   var warnings: [String]?
-  /// Those of a deployed stack's routes; missing if it has none.
+  /// The URLs of a deployed stack's routes; missing if it has none.
   var urls: [String]?
-  /// Those that `deploy --build` has built.
+  /// The images that `deploy --build` has built.
   var images: [ImagePush.Report]?
   /// The work that is left; missing if there is none.
   var remaining: [String]?
   /// The result of a restore or a copy, which names the time of the data.
   var restored: String?
-  /// See `Change.announcement`.
+  /// Whether the change was repeated: see `Change.announcement`.
   var repeated: Bool?
 
   fileprivate mutating func add(warnings more: [String]) {
@@ -205,7 +205,7 @@ extension CommandFailure.Code {
   }
 }
 
-/// Reached as soon as the intent is applied.
+/// A goal that is reached as soon as the intent is applied.
 struct AppliedGoal: Goal {
   let index: UInt64
   func progress(in report: ProgressReport) -> Progress { .done }

@@ -4,9 +4,9 @@ import ArgumentParser
 import Cluster
 
 struct Drain: ClusterCommand {
-  /// With `--json`: the keys of other changes, and the verdict.
+  /// The output with `--json`: the keys of other changes, and the verdict.
   private struct Report: Encodable {
-    /// Missing, like `outcome`, if the wait has ended while volumes were moving.
+    /// The log index; missing, like `outcome`, if the wait has ended while volumes were moving.
     var index: UInt64?
     var outcome: IntentReply.Outcome?
     var result = "done"

@@ -83,7 +83,7 @@ struct IngressCommand: ParsableCommand {
 }
 
 extension [IngressStatus] {
-  /// Empty if there are none.
+  /// The table of the ingresses; empty if there are none.
   var table: String {
     guard !isEmpty else { return "" }
     var table = TextTable(["ingress", "address", "state", "standby"])

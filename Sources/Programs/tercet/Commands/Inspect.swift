@@ -30,7 +30,7 @@ struct Inspect: ClusterCommand {
   /// The output with `--json`.
   private struct Document: Encodable {
     let stack: String
-    /// Missing for a whole stack.
+    /// The service; missing for a whole stack.
     let service: String?
     let file: String
     let variables: [String]

@@ -27,7 +27,7 @@ struct ListStacks: ClusterCommand {
 
   private struct Summary: Encodable {
     let name: String
-    /// As `stack/service`, like `jobs`.
+    /// The services, as `stack/service`, like `jobs`.
     let services: [String]
     let jobs: [String]
     let databases: [String]

@@ -35,7 +35,7 @@ extension NodeCommand {
     private struct Report: Encodable {
       let name: String
       let address: String
-      /// False if tercetd has yet to be restarted.
+      /// Whether the node has started; false if tercetd has yet to be restarted.
       let started: Bool
     }
 
@@ -123,7 +123,7 @@ extension NodeCommand {
       }
     }
 
-    /// tercetd renews it once it has caught up with the log, if that holds the authority's key.
+    /// tercetd renews the certificate once it has caught up with the log, if that holds the authority's key.
     private func awaitCertificate(_ node: NodeFiles, for new: String) async throws {
       let isRenewed = try await waitUntil(every: .milliseconds(250), within: .seconds(10)) {
         node.isCertified(for: new)

@@ -55,7 +55,7 @@ extension NodeCommand {
       cluster.show(reply, or: "\(node) is removed; stop its tercetd")
     }
 
-    /// Nil while the node is not lost yet, or still has tasks. Refusals would fill the log.
+    /// The reply, or nil while the node is not lost yet, or still has tasks. Refusals would fill the log.
     private func forget(_ client: OperatorClient, isLast: Bool) async throws(ClientError) -> IntentReply? {
       let seen = try await client.nodes().nodes.first { $0.name == node }
       let services = try await client.services().services

@@ -105,7 +105,7 @@ struct Ps: ClusterCommand {
 
   private static func progress(hung: Bool?) -> String { hung.map { $0 ? ", hung" : ", busy" } ?? "" }
 
-  /// In the largest suitable unit.
+  /// The age, in the largest suitable unit.
   static func age(_ since: Int64?, now: Int64) -> String {
     guard let since else { return "-" }
     return DurationText(seconds: max(0, (now - since) / 1_000)).rounded().compact

@@ -6,7 +6,7 @@ import StackFile
 /// A file with one address or key a line, as an editor, a shell or a spreadsheet has saved it.
 struct PurgeFile {
   struct Line: Equatable {
-    /// From 1.
+    /// The line's number, from 1.
     let number: Int
     /// The line's item. It has a second reading if it ends in a comma or a semicolon, which may be an empty column.
     let readings: [String]
@@ -81,7 +81,7 @@ struct PurgeFile {
     CommandFailure(.error, "\(name):\(line): \(message). Nothing was purged")
   }
 
-  /// Empty for a blank line and for a comment.
+  /// The line's readings; empty for a blank line and for a comment.
   private func readings(of line: String, number: Int) throws -> [String] {
     var whole = line.withoutBlankEdges
     guard whole.utf8.first != UInt8(ascii: "#") else { return [] }

@@ -16,7 +16,7 @@ struct PurgeWaiting: ParsableArguments {
   var timeout: TimeLimit?
 
   private static let usualLimit = TimeLimit(duration: .seconds(30), description: "30s")
-  /// With the last part, they fill less than half of the queue.
+  /// With the last part, these parts fill less than half of the queue.
   private static let partsAhead = 3
 
   func goal(index: UInt64, of purges: [Purge], firstIndex: UInt64? = nil) -> PurgeGoal {

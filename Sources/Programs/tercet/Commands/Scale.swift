@@ -47,7 +47,7 @@ struct Scale: ClusterCommand {
   }
 }
 
-/// `STACK/SERVICE=N`.
+/// An argument of the form `STACK/SERVICE=N`.
 struct ScaleArgument: Equatable {
   let service: ServiceArgument
   let replicas: Int

@@ -135,7 +135,7 @@ struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
         bytes += part
       }
     } catch {
-      // Not named: people pass the secret itself here by mistake.
+      // The file is not named: people pass the secret itself here by mistake.
       throw CommandFailure(.error, "the file cannot be read; name a file, or - for standard input")
     }
     let content = SecretContent(bytes)

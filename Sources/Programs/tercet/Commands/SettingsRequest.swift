@@ -61,7 +61,7 @@ struct SettingsRequest {
     } else {
       let setting = SettingName(rawValue: name)
       let limit = (setting ?? .webhook).maximumBytes
-      // Enough for a line break, and to notice a longer value.
+      // This reads enough for a line break, and to notice a longer value.
       guard let file = FileHandle(forReadingAtPath: String(source.dropFirst())),
         let bytes = try? file.read(upToCount: limit + 3) ?? Data(),
         bytes.count <= limit + 2, let content = String(data: bytes, encoding: .utf8)

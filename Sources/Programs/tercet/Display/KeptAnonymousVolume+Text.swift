@@ -15,7 +15,7 @@ extension [KeptAnonymousVolume] {
 }
 
 extension KeptAnonymousVolume {
-  /// As Docker shortens its IDs.
+  /// The name, shortened as Docker shortens its IDs.
   var shortName: String { String(name.prefix(12)) }
 
   var size: String { bytes.map { SizeText(bytes: $0).description } ?? "?" }

@@ -9,7 +9,7 @@ struct Outage {
   let firstCause: Int
   private let downServices: [String]
 
-  /// Nil unless visitors are affected by a critical problem.
+  /// Returns nil unless visitors are affected by a critical problem.
   init?(in status: ClusterStatus) {
     guard let visitors = status.visitors, [.down, .impaired].contains(visitors.state),
       let details = status.problemDetails

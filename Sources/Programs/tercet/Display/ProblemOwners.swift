@@ -22,7 +22,7 @@ struct ProblemOwners {
     }
   }
 
-  /// Nil for a problem of the cluster or of a node, and in case of doubt.
+  /// The problem's stack, or nil for a problem of the cluster or of a node, and in case of doubt.
   func stack(of problem: ProblemDetail) -> String? {
     guard let subject = problem.subject else { return nil }
     // An uptime check's subject has a third part.

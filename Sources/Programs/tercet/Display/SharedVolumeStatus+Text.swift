@@ -14,12 +14,12 @@ extension SharedVolumeStatus {
     ]
   }
 
-  /// Nil unless its files are on their way into the database.
+  /// The volume's activity, or nil unless its files are on their way into the database.
   var activity: String? { progress.map { "volume \(name): \($0)".escapingControls } }
 }
 
 extension [SharedVolumeStatus] {
-  /// For `tercet status`; empty if there are none.
+  /// The table for `tercet status`; empty if there are no shared volumes.
   var table: String {
     guard !isEmpty else { return "" }
     var table = TextTable(SharedVolumeStatus.header)

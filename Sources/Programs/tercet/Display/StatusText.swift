@@ -121,7 +121,7 @@ struct StatusText {
     return table.text + "\n"
   }
 
-  /// Without those that another table shows.
+  /// The table of the operations, without those that another table shows.
   private var operations: String {
     (status.operations ?? []).filter { ![.rollout, .jobRun, .volumeMove, .drain].contains($0.knownKind) }
       .table()

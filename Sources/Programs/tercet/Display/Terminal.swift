@@ -32,10 +32,10 @@ struct Terminal {
     return hasColours ? "\u{1b}[\(colour.rawValue)m\(text)\u{1b}[0m" : text
   }
 
-  /// Unbuffered even for a pipe, unlike `print`. Exits the process if the write fails.
+  /// The write is unbuffered even for a pipe, unlike `print`. Exits the process if the write fails.
   func write(_ text: String) { writeUnescaped(escaped(text)) }
 
-  /// For cursor movements, and for the lines of `LogText`.
+  /// Writes the text unescaped, for cursor movements, and for the lines of `LogText`.
   func writeUnescaped(_ text: String) { Tercet.output.write(text) }
 
   /// Only line breaks, tabs and the colours of `paint` remain. JSON keeps its meaning.

@@ -44,10 +44,10 @@ extension VolumeList {
 }
 
 extension VolumeList.Volume {
-  /// Whether services get its files from a database, so that its local copies are only kept.
+  /// Whether services get the volume's files from a database, so that its local copies are only kept.
   var isInDatabase: Bool { shared?.inDatabase ?? false }
 
-  /// The nodes on which services use it as a local volume, or last did.
+  /// The nodes on which services use the volume as a local volume, or last did.
   fileprivate var localNodes: [String] {
     guard !isInDatabase else { return [] }
     // The log has no home for a volume that services only read, or that each replica had for itself.

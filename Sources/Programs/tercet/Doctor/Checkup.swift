@@ -26,7 +26,7 @@ struct Checkup {
     var level: Level
     var check: Check
     var message: String
-    /// Missing if the level is `ok`.
+    /// The remedy; missing if the level is `ok`.
     var remedy: String?
   }
 
@@ -34,7 +34,7 @@ struct Checkup {
 
   let status: ClusterStatus?
   let clientVersion: String
-  /// Milliseconds since 1970.
+  /// The current time, in milliseconds since 1970.
   let now: Int64
   var samples: [Sample] = []
   var publishedPorts: [PublishedPortProbe.Attempt] = []

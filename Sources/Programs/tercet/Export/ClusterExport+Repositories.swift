@@ -3,7 +3,7 @@ import Cluster
 import StackFile
 
 extension Stack {
-  /// Its databases with `backup:`, and its volumes with `x-backup` as `stack/volume`.
+  /// The stack's databases with `backup:`, and its volumes with `x-backup` as `stack/volume`.
   var backedUpNames: [String] {
     databases.filter { $0.backup != nil }.map(\.name)
       + (volumes ?? []).filter { $0.backup != nil }.map { "\(name)/\($0.name)" }
@@ -43,7 +43,7 @@ extension Stack {
 extension ClusterExport {
   var allSecrets: [SecretDefinition] { secrets + stacks.flatMap { $0.secrets ?? [] } }
 
-  /// With the values of its secrets.
+  /// The subject's repository, with the values of its secrets.
   func repository(of subject: String) -> RepositoryQuery? {
     guard var stack = stacks.first(where: { $0[backupOf: subject] != nil }) else { return nil }
     for setting in stack[backupOf: subject]?.secretSettings ?? [] {
@@ -78,7 +78,7 @@ extension ClusterExport {
     return (export, subjects)
   }
 
-  /// With the subject's stack and its backups' secrets as a cluster has them, as far as it does.
+  /// The export with the subject's stack and its backups' secrets as a cluster has them, as far as it does.
   func withCredentials(of subject: String, from cluster: ClusterExport) -> ClusterExport {
     guard let place = stacks.firstIndex(where: { $0[backupOf: subject] != nil }) else { return self }
     var result = self
@@ -91,7 +91,8 @@ extension ClusterExport {
     return result
   }
 
-  /// With another S3 key for the subject. A value that came from a secret becomes that secret's content.
+  /// The export with another S3 key for the subject. A value that came from a secret becomes that secret's
+  /// content.
   func withKey(_ key: (access: String, secret: String), for subject: String) -> ClusterExport {
     guard let place = stacks.firstIndex(where: { $0[backupOf: subject]?.bucket != nil }),
       var settings = stacks[place][backupOf: subject]

@@ -32,7 +32,7 @@ extension ClusterImport {
 }
 
 extension Stack {
-  /// The parts that declare its shared volumes.
+  /// The parts that declare the stack's shared volumes.
   var onlyDeclarations: Stack {
     var stack = Stack(name: name, databases: databases)
     stack.secrets = secrets

@@ -67,7 +67,7 @@ struct ClusterImport {
   func prepare(progress: (String) -> Void) async throws {
     try await revokeForgottenOperators(progress: progress)
     try await SecretUploads.withdrawingOnFailure(client) { uploads in
-      // Before they exist, so that no deployer can mount one meanwhile.
+      // This comes before the secrets exist, so that no deployer can mount one meanwhile.
       for secret in export.secrets where (export.withheldSecrets ?? []).contains(secret.id) {
         try await uploads.add(secret, isWithheld: true)
       }
@@ -89,7 +89,7 @@ struct ClusterImport {
     }
   }
 
-  /// Call it after `prepare`.
+  /// Call this after `prepare`.
   func deploy(progress: (String) -> Void) async throws {
     let isCurrent = try await client.nodes().featureLevel >= FeatureLevel.current.rawValue
     let stacks = inDependencyOrder()

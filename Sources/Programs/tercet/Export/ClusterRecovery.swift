@@ -80,7 +80,7 @@ struct ClusterRecovery {
     throw CommandFailure(.error, "nothing was changed: \(text)")
   }
 
-  /// Call it after `settleCredentials`.
+  /// Call this after `settleCredentials`.
   ///
   /// - Parameter backup: it is submitted once the cluster has the whole export.
   /// - Returns: the warnings, and the work that remains.

@@ -17,8 +17,8 @@ struct ExportFile: Codable {
     if case .operator? = try? PeerIdentity(certificatePEM: sealed.sender) { true } else { false }
   }
 
-  /// Call it after `open`, which proves who the sender is. Any operator can seal a file, and the import runs it with an
-  /// admin's rights.
+  /// Call this after `open`, which proves who the sender is. Any operator can seal a file, and the import
+  /// runs it with an admin's rights.
   ///
   /// - Parameters:
   ///   - trusted: the operator named with `--author`.

@@ -8,7 +8,7 @@ struct ExportSummary: Encodable {
   let configs: [String]
   let histories: [String: [BackupHistories]]?
   let omissions: [String]?
-  /// Those of a recovery; missing if there are none.
+  /// The warnings of a recovery; missing if there are none.
   var warnings: [String]?
   /// The work that is left after an import or a recovery; missing if there is none.
   var remaining: [String]?

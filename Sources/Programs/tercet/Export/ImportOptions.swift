@@ -10,9 +10,9 @@ struct OpenedExport {
   var content: ClusterExport
   var cluster: String?
   var createdMilliseconds: Int64?
-  /// Its name in a repository.
+  /// The export's name in a repository.
   var label: String?
-  /// The operator has named it, and so does not want the newest state.
+  /// The operator has named the export, and so does not want the newest state.
   var isChosen = false
 }
 

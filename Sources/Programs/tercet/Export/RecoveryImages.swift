@@ -38,7 +38,7 @@ struct RecoveryImages {
     }
   }
 
-  /// Sorted.
+  /// The missing images, sorted.
   var missing: [String] { Set(stacks.flatMap(missing(in:))).sorted() }
 
   /// The deployed builds of an image, such as `shop: commit 3f1c07a9, target production`.
@@ -114,7 +114,7 @@ struct RecoveryImages {
     Set(stack.services.filter(isMissing).map(\.template.image)).sorted()
   }
 
-  /// As `ImageName.canonical`.
+  /// The names of the stack's missing images, in the form of `ImageName.canonical`.
   private func missingNames(in stack: Stack) -> Set<String> {
     Set(missing(in: stack).map { ImageName($0).canonical })
   }

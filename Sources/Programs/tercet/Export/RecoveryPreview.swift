@@ -12,7 +12,7 @@ struct RecoveryPreview {
     var name: String
     /// The time of the state that comes back, in milliseconds since 1970. Missing if it is unknown, or nothing does.
     var asOfMilliseconds: Int64?
-    /// For people.
+    /// The details, for people.
     var detail: String
     /// True if the backups should have a later state; otherwise missing.
     var stale: Bool?
@@ -21,7 +21,7 @@ struct RecoveryPreview {
   private(set) var items: [Item]
   /// The databases and volumes for which no backup was found.
   private(set) var unavailable: [String] = []
-  /// Those that this cluster has restored before their repositories got newer data.
+  /// The databases and volumes that this cluster has restored before their repositories got newer data.
   private(set) var outdated: [String] = []
   private let mayAdopt: Bool
   private let now: Int64
@@ -89,7 +89,7 @@ struct RecoveryPreview {
     }
   }
 
-  /// One for each stale item.
+  /// One warning for each stale item.
   var warnings: [String] {
     items.filter { $0.stale ?? false }.map { item in
       let age = BackupStatus.age(seconds: (now - (item.asOfMilliseconds ?? now)) / 1_000)

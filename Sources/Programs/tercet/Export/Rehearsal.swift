@@ -4,7 +4,7 @@ import Cluster
 
 /// The steps by which a recovery from a repository stays a rehearsal until `tercet cluster confirm`.
 enum Rehearsal {
-  /// Call it before the cluster gets anything of the export.
+  /// Call this before the cluster gets anything of the export.
   ///
   /// - Parameter source: the exported cluster. A running cluster that takes a stack from its own export stays live.
   static func begin(_ client: OperatorClient, from source: String?) async throws {

@@ -41,7 +41,7 @@ struct RepositoryReader {
     (try? await list(query).get())?.backups.isEmpty == false
   }
 
-  /// Without an answer, returns the first failure.
+  /// Returns the first answer or, without one, the first failure.
   private func firstAnswer<Answer>(_ question: (OperatorClient.Manager) async throws -> Answer) async
     -> Result<Answer, NodeFailure>
   {

@@ -11,7 +11,7 @@ struct EngineNodes {
     nodes = list.nodes.filter(\.runsContainers)
   }
 
-  /// For a question that concerns Postgres, and not Docker.
+  /// Selects the nodes for a question that concerns Postgres, and not Docker.
   init(withDatabasesIn list: NodeList, _ client: OperatorClient) {
     self.client = client
     nodes = list.nodes.filter { $0.runsDatabases != false }

@@ -27,7 +27,7 @@ struct ImageOptions: ParsableArguments {
 
   /// A stack with its images pinned.
   struct Resolved {
-    /// Without logins.
+    /// The stack, without logins.
     var stack: Stack
     /// The deployed stack, with the pins that the deployment records without a restart.
     var deployed: Stack?

@@ -40,7 +40,7 @@ struct ImagePinning {
     return Set(new.map(\.template.image).filter { ImageName($0).isImmutable }).sorted()
   }
 
-  /// Those of `images` to ask a registry for.
+  /// The elements of `images` to ask a registry for.
   var registryImages: [String] {
     nodes.isEmpty ? [] : images.filter { !isLocal($0) && keptBuild(of: $0) == nil }
   }
@@ -73,7 +73,7 @@ struct ImagePinning {
     return resolution == .always || deployedTemplate(of: service) == nil
   }
 
-  /// Nil unless the service is deployed with the same image name.
+  /// The deployed template, or nil unless the service is deployed with the same image name.
   private func deployedTemplate(of service: Service) -> TaskTemplate? {
     deployed?.services.first { $0.name == service.name && $0.template.image == service.template.image }?
       .template

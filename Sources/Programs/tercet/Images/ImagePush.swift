@@ -11,11 +11,11 @@ import struct Timing.DurationText
 
 /// Sends a local image to nodes, for `image push` and `deploy --build`. Each node gets only the layers that it lacks.
 final class ImagePush: Sendable {
-  /// With `--json`.
+  /// The output with `--json`.
   struct Report: Encodable {
     struct Node: Encodable {
       let node: String
-      /// `pushed`, `present` or `failed`.
+      /// The result: `pushed`, `present` or `failed`.
       let result: String
       var id: String?
       var sentBytes: Int64?
@@ -31,7 +31,7 @@ final class ImagePush: Sendable {
     }
   }
 
-  /// Also covers the engine's unpacking, during which nothing is sent.
+  /// The limit also covers the engine's unpacking, during which nothing is sent.
   private static let silence = Duration.seconds(600)
 
   private let image: LocalImage

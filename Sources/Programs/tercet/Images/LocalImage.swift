@@ -10,13 +10,13 @@ import SystemPackage
 
 /// An image in the operator's own Docker engine. Docker's CLI reads it, so `DOCKER_HOST` and contexts apply.
 struct LocalImage: Sendable {
-  /// With its tag: without one, `docker save` would write all tags.
+  /// The image's name, with its tag: without one, `docker save` would write all tags.
   var name: String
-  /// For comparison with the nodes' images.
+  /// The build, for comparison with the nodes' images.
   let build: NodeImage
-  /// About the size of the archive.
+  /// The approximate size of the archive.
   let bytes: Int64
-  /// Such as `amd64`.
+  /// The architecture, such as `amd64`.
   let architecture: String?
   /// The digests of the uncompressed layers, lowest first.
   let layers: [String]
@@ -80,7 +80,7 @@ struct LocalImage: Sendable {
         return try await body(execution.standardOutput.map { $0.withUnsafeBytes { ByteBuffer(bytes: $0) } })
       } catch {
         failure = error
-        // It may have ended already.
+        // The process may have ended already.
         try? execution.send(signal: .kill)
         return nil
       }

@@ -11,7 +11,7 @@ struct StackBuild {
   private var stack: Stack
   private var deployed: Stack?
   private var variants: [Variant] = []
-  /// Without their IDs.
+  /// The build records, without their IDs.
   private var records: [BuildRecord] = []
 
   /// Builds the images, and changes nothing on the nodes.

@@ -3,7 +3,8 @@ import YAMLReader
 
 /// `deploy` and `depends_on`, which together decide whether a service is a job: see `JobReader`.
 extension WrittenService {
-  /// Whether it is a job only because others wait for it to complete. Such a job has a time limit without a label.
+  /// Whether the service is a job only because others wait for it to complete. Such a job has a time limit
+  /// without a label.
   var isJobByDependency: Bool {
     guard let job = service.job, job.isAwaited == true else { return false }
     return job.timeLimit != nil && service.labels[ServiceLabel.jobTimeLimit.rawValue] == nil

@@ -13,7 +13,7 @@ struct Fields {
   }
 
   var mapping: YAMLValue { .mapping(entries) }
-  /// Nil without keys.
+  /// The mapping, or nil without keys.
   var optionalMapping: YAMLValue? { entries.isEmpty ? nil : mapping }
 }
 
@@ -21,7 +21,7 @@ struct Fields {
 extension YAMLValue {
   /// A text in which `$` starts no variable.
   static func text(_ text: String?) -> YAMLValue? {
-    // By bytes, because a combining mark would hide the sign in a `Character`.
+    // The text is mapped by bytes, because a combining mark would hide the sign in a `Character`.
     text.map {
       .string(String(decoding: $0.utf8.flatMap { $0 == UInt8(ascii: "$") ? [$0, $0] : [$0] }, as: UTF8.self))
     }

@@ -6,7 +6,7 @@ import Support
 struct LocalPrograms {
   struct Found: Encodable, Equatable {
     var program: String
-    /// Nil if it is not managed.
+    /// The section, or nil if the program is not managed.
     var section: String?
     var remark: String
   }

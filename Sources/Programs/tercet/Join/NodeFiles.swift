@@ -28,7 +28,7 @@ struct NodeFiles {
   var name: String { file.node }
   var cluster: String { file.cluster }
   var address: String { file.address }
-  /// Nil unless the node is behind NAT.
+  /// The bind address, or nil unless the node is behind NAT.
   var bindAddress: String? { file.bindAddress == file.address ? nil : file.bindAddress }
   var isWorker: Bool { file.role == "worker" }
 

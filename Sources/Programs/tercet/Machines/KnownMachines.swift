@@ -6,11 +6,11 @@ import Support
 struct KnownMachines: Codable, Equatable {
   struct Login: Codable, Equatable {
     var destination: String
-    /// As for `ssh -o`.
+    /// The options, as for `ssh -o`.
     var options: [String]
   }
 
-  /// By node.
+  /// The logins, by node.
   var nodes: [String: Login] = [:]
   /// The destination at which a cluster is being founded. Only this says that a cluster there is the operator's own.
   var founding: String?

@@ -13,9 +13,9 @@ struct MachineAddition {
     var name: String
     var zone: String
     var address: String
-    /// `manager`, `witness` or `worker`.
+    /// The role: `manager`, `witness` or `worker`.
     var role: String
-    /// `ClusterStatus.Redundancy.warning`.
+    /// The value of `ClusterStatus.Redundancy.warning`.
     var warning: String?
 
     var text: String {
@@ -27,12 +27,12 @@ struct MachineAddition {
   let options: MachineCommand.Add
   let home: OperatorHome
   var known: KnownMachines
-  /// Nil until the cluster is founded.
+  /// The client, or nil until the cluster is founded.
   let client: OperatorClient?
   let status: ClusterStatus?
   let machine: MachineShell
   private(set) var survey: MachineSurvey
-  /// That of the node that the machine is or was.
+  /// The name of the node that the machine is or was.
   private let formerName: String?
 
   /// The machine still has the files of a node that has left the cluster.

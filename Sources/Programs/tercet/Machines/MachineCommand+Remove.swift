@@ -24,7 +24,7 @@ extension MachineCommand {
       var name: String
       /// False if ssh did not reach the machine, or its containers and network setup remain.
       var cleaned: Bool
-      /// `ClusterStatus.Redundancy.warning`.
+      /// The value of `ClusterStatus.Redundancy.warning`.
       var warning: String?
     }
 
@@ -108,7 +108,7 @@ extension MachineCommand {
         let shell = try await MachineShell.connect(
           to: destination, options: sshOption + (recorded?.options ?? []))
         let survey = try await MachineSurvey.take(on: shell, toward: nil)
-        // It was cleaned, or installed anew.
+        // The machine was cleaned, or installed anew.
         if !survey.isConfigured, node?.health != .ready, isDestination || recorded != nil {
           return (name, (shell, survey))
         }

@@ -12,7 +12,7 @@ enum MachineScript: String, CaseIterable {
   /// The case's name in snake case.
   var function: String { rawValue.replacing(#/[A-Z]/#) { "_" + $0.output.lowercased() } }
 
-  /// For `sh -c`.
+  /// The script, for `sh -c`.
   var text: String {
     String(decoding: PackageResources.common_sh + file, as: UTF8.self) + "\(function) \"$@\""
   }

@@ -8,7 +8,7 @@ struct MachineUpgrade {
   /// Property names are the JSON keys.
   struct Report: Encodable {
     var version: String
-    /// In the order of the upgrade.
+    /// The upgraded nodes, in the order of the upgrade.
     var upgraded: [String] = []
     /// By node, the packages of other programs that it lacked and has now.
     var installed: [String: [String]] = [:]
@@ -97,7 +97,7 @@ struct MachineUpgrade {
     return report
   }
 
-  /// Nil without `--packages`, if this machine has none installed either.
+  /// The source of the packages, or nil without `--packages`, if this machine has none installed either.
   func source() async throws -> PackageSource? {
     if let named = try options.packages.source() { return named }
     return await .installed(on: .local)
@@ -155,7 +155,7 @@ struct MachineUpgrade {
     }
   }
 
-  /// The newest that every node can get; without a source, the one that they all have.
+  /// The newest version that every node can get; without a source, the one that they all have.
   func version(from source: PackageSource?, for targets: [Target]) async throws -> String {
     guard let source else {
       guard let version = targets.first?.survey.version, targets.allSatisfy({ $0.survey.version == version })
@@ -237,8 +237,8 @@ extension ClusterStatus {
       let version = nodes.first { $0.name == name }?.version ?? "none"
       return version == release ? nil : "\(name) reports version \(version)"
     }
-    // Expected between the first node and the last; until an operator restarts a guard; unknown to older managers; and
-    // outside the cluster.
+    // These problems are expected between the first node and the last, last until an operator restarts a
+    // guard, are unknown to older managers, or lie outside the cluster.
     var ignored: [ProblemCode] = [
       .featureLevelHeld, .restartDue, .backupMissing, .databaseMachineDiffers, .replicasShareVolume,
       .receiverFailing,

@@ -114,7 +114,7 @@ extension ClusterStatus {
     return "\(name) holds the data of \(service.name); \(remedy)"
   }
 
-  /// Whether it is the machine that the cluster knows by this name, and not an earlier one.
+  /// Whether the surveyed machine is the machine that the cluster knows by this name, and not an earlier one.
   func isMachine(of name: String, _ survey: MachineSurvey) -> Bool {
     guard survey.facts["cluster"] == cluster, survey.facts["node"] == name else { return false }
     let ids: [String] = managers.filter { $0.name == name }.map { String($0.id ?? 0) }

@@ -5,14 +5,14 @@ import Foundation
 enum PackageSource {
   /// The output of `deploy/package`.
   case directory(String, versionsByArchitecture: [String: String])
-  /// The same on a web server. The key is nil if it is not signed.
+  /// The output of `deploy/package` on a web server. The key is nil if it is not signed.
   case repository(url: String, key: [UInt8]?)
   /// The packages that are installed on a machine.
   case installed(on: MachineShell, version: String, architecture: String)
 
   private static let names = ["tercet", "tercetd"]
 
-  /// Nil if the machine has no package `tercetd`.
+  /// The source of the installed package, or nil if the machine has no package `tercetd`.
   static func installed(on shell: MachineShell) async -> PackageSource? {
     let output = try? await shell.run(.version, "reading the version", asRoot: false)
     let facts = Facts(output ?? [])
@@ -37,7 +37,7 @@ enum PackageSource {
     return .directory(path, versionsByArchitecture: versions)
   }
 
-  /// Nil for the others, which may have several.
+  /// The installed version; nil for the other sources, which may have several.
   var installedVersion: String? {
     if case .installed(_, let version, _) = self { version } else { nil }
   }
@@ -94,7 +94,7 @@ enum PackageSource {
     return Self.names.map { "/var/cache/tercet/\($0).deb" }
   }
 
-  /// Nil if apt fetches it.
+  /// The package's file, or nil if apt fetches it.
   func file(of name: String, _ version: String, for architecture: String) async throws -> [UInt8]? {
     switch self {
     case .repository:
@@ -143,7 +143,7 @@ struct PackageOptions: ParsableArguments {
     }
   }
 
-  /// Nil without `--packages`.
+  /// The source of the packages, or nil without `--packages`.
   ///
   /// - Throws: `CommandFailure`.
   func source() throws -> PackageSource? {

@@ -6,7 +6,8 @@ import Support
 /// The machines of `machines.json` as gateways to the operator API. It guards the logins that requests share.
 actor SSHGateways: Gateways {
   private let logins: [String: KnownMachines.Login]
-  /// False to use only the connections that ssh still has open, so that nothing asks for a password.
+  /// Whether ssh may log in. False to use only the connections that ssh still has open, so that nothing asks
+  /// for a password.
   private let mayLogIn: Bool
   /// `tunnels.json`, which saves the next command its direct attempts.
   private let file: String
@@ -14,7 +15,7 @@ actor SSHGateways: Gateways {
   private var attempts: [String: (start: ContinuousClock.Instant, login: Task<Void, any Error>)] = [:]
   private var connected: Set<String> = []
 
-  /// Longer than ssh's connect timeout, and rare enough for `ufw limit`.
+  /// The interval is longer than ssh's connect timeout, and rare enough for `ufw limit`.
   private static let loginInterval = Duration.seconds(11)
 
   /// - Parameter logins: by node.
@@ -29,7 +30,7 @@ actor SSHGateways: Gateways {
       } ?? []
   }
 
-  /// Nil if the operator knows no machine. `tercet machine` reports an unreadable file.
+  /// The gateways, or nil if the operator knows no machine. `tercet machine` reports an unreadable file.
   static func known(in home: OperatorHome, mayLogIn: Bool = true) -> SSHGateways? {
     guard let logins = try? KnownMachines.read(in: home).nodes, !logins.isEmpty else { return nil }
     return SSHGateways(logins, in: home, mayLogIn: mayLogIn)

@@ -36,7 +36,7 @@ extension MaintenanceRun {
   /// A node needs this long to notice a replaced file in a database server, or to replace a guard.
   private static let noticeTime = Duration.seconds(3)
 
-  /// Call it while the node is drained. A program that the node cannot restart is only a warning.
+  /// Call this while the node is drained. A program that the node cannot restart is only a warning.
   func restartReplacedPrograms(on node: String) async throws {
     if settle.duration < Self.noticeTime { await pause(for: Self.noticeTime - settle.duration) }
     try await restartDatabases(on: node)

@@ -27,7 +27,8 @@ struct MaintenanceRun {
         try await drain(node)
         record.step = .command
       case .command:
-        // Also after a pause, in which somebody may have activated it or another node may have failed.
+        // The check also runs after a pause, in which somebody may have activated the node or another node
+        // may have failed.
         try await checkOthers(besides: node)
         if record.reboots { record.boot = try await boot(of: node) }
         if !record.command.isEmpty { try await runCommand(on: node) }
@@ -146,7 +147,7 @@ struct MaintenanceRun {
           try await boot(of: node) == old ? ["it has not gone down yet"] : []
         }
       } catch {
-        // It never went down, so the command has to run again.
+        // The node never went down, so the command has to run again.
         if (try? await boot(of: node)) == old { record.step = .command }
         try record.save(to: file)
         throw error
@@ -158,7 +159,7 @@ struct MaintenanceRun {
   }
 
   private func boot(of name: String) async throws -> String {
-    // It also tells the client where the workers are.
+    // The status also tells the client where the workers are.
     _ = try await client.status()
     return try await client.inspect(client.endpoint(of: name), probes: false).boot
   }

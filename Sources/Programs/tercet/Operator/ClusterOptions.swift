@@ -80,7 +80,7 @@ extension ClusterCommand {
 }
 
 extension CommandFailure {
-  /// Nil unless the error is one that commands may leave uncaught.
+  /// Returns nil unless the error is one that commands may leave uncaught.
   init?(expected error: any Error) {
     switch error {
     case let failure as CommandFailure: self = failure

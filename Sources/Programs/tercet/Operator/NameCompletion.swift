@@ -10,13 +10,14 @@ import Support
 /// The status is read before the parser runs. The parser's own asynchronous completions would rule out the synchronous
 /// parsing that the synonyms need.
 enum NameCompletion {
-  /// Nil unless the shell asks for completions and a manager has answered.
+  /// The cluster's status, or nil unless the shell asks for completions and a manager has answered.
   @TaskLocal static var status: ClusterStatus?
 
   /// The shell is blocked meanwhile.
   private static let patience = Swift.Duration.seconds(2)
 
-  /// Nil for an ordinary command line, and after any error: a message would garble the line that is being typed.
+  /// The cluster's status, or nil for an ordinary command line, and after any error: a message would garble
+  /// the line that is being typed.
   static func status(for arguments: [String]) async -> ClusterStatus? {
     guard arguments.first == "---completion" else { return nil }
     let home = OperatorHome.find(home(in: arguments))
@@ -47,7 +48,7 @@ extension CompletionKind {
     .custom { _, _, prefix in NameCompletion.names(of: kinds, startingWith: prefix) }
   }
 
-  /// For a service that is followed by a program's own words.
+  /// The completion for a service that is followed by a program's own words.
   static var leadingService: CompletionKind {
     .custom { words, position, prefix in
       let services = NameCompletion.names(of: [.service], startingWith: "")

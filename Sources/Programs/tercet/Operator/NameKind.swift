@@ -28,7 +28,8 @@ enum NameKind: String, CaseIterable {
     return CommandFailure(.error, "there is no \(rawValue) \(name); \(hint)")
   }
 
-  /// Such as "did you mean shop/web?"; nil if no name is similar. A service also matches without its stack.
+  /// A question such as "did you mean shop/web?"; nil if no name is similar. A service also matches without
+  /// its stack.
   static func question(about name: String, among known: [String]) -> String? {
     let services = known.filter { ServiceName($0)?.service == name }
     let similar = services.isEmpty ? Suggestion.nearest(to: name, among: known).map { [$0] } : services

@@ -15,7 +15,7 @@ struct ServiceArgument: ExpressibleByArgument, Equatable {
     guard !readings.isEmpty else { return nil }
   }
 
-  /// As `stack/service`; nil if it has several readings.
+  /// The name, as `stack/service`; nil if the argument has several readings.
   var onlyName: String? { readings.count == 1 ? readings[0].description : nil }
 
   /// Asks the cluster only if there are several readings.

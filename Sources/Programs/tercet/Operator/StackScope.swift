@@ -4,7 +4,7 @@ import Cluster
 /// A stack, or one of its services.
 struct StackScope: Equatable {
   let stack: String
-  /// Without the stack's name; nil for the whole stack.
+  /// The service, without the stack's name; nil for the whole stack.
   let service: String?
 
   /// Reads `STACK` or `STACK/SERVICE`, whether or not it exists.
@@ -14,7 +14,7 @@ struct StackScope: Equatable {
     service = name?.service
   }
 
-  /// Also reads Docker's `STACK_SERVICE`, unless a stack has that name.
+  /// The initializer also reads Docker's `STACK_SERVICE`, unless a stack has that name.
   ///
   /// - Throws: `CommandFailure` with a suggestion, unless the cluster has the stack or the service.
   init(_ text: String, in status: ClusterStatus) throws {

@@ -9,7 +9,7 @@ struct Attribute: Equatable {
   let isSecret: Bool
   /// The value is text for the user's own programs, in which anything may be a secret. See `ValueMask`.
   let isFreeText: Bool
-  /// Of a secret or config: compared, and never shown.
+  /// The version of a secret or config, which is compared, and never shown.
   var version: String?
 
   init(_ key: String, _ value: String, isSecret: Bool = false, isFreeText: Bool = false) {
@@ -221,6 +221,6 @@ extension [NetworkAlias] {
 }
 
 extension Duration {
-  /// As stack files write it: `1m30s`, `500ms`.
+  /// The duration as stack files write it: `1m30s`, `500ms`.
   var text: String { GoDuration.text(self) }
 }

@@ -6,7 +6,7 @@ struct ChangeCheck: Equatable {
   var warnings: [DeployWarning] = []
   var refusals: [String] = []
 
-  /// Prints the warnings.
+  /// Runs the checks, and prints the warnings.
   ///
   /// - Parameter directory: where the stack file's relative paths start.
   /// - Throws: `CommandFailure` if the change cannot work.

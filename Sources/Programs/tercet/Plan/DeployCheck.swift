@@ -15,7 +15,7 @@ struct DeployCheck {
   let network: NetworkLookup
   let client: OperatorClient
 
-  /// Prints the warnings.
+  /// Runs the checks, and prints the warnings.
   ///
   /// - Throws: `CommandFailure` with the first refusal.
   func run() async throws {

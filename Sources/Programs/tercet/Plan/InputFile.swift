@@ -10,7 +10,7 @@ struct InputFile {
 
   var isStandardInput: Bool { path == "-" }
 
-  /// For messages.
+  /// The file's name, for messages.
   var name: String { isStandardInput ? "<stdin>" : path }
 
   /// Where its relative paths start; nil for a pipe, whose path says nothing of the stack.

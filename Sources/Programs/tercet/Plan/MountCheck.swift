@@ -3,7 +3,7 @@ import APIDocuments
 
 /// Finds the nodes that would have to mount a stack's shared volumes, and cannot.
 struct MountCheck: Equatable {
-  /// One for each thing that a node lacks, with its remedy.
+  /// One warning for each thing that a node lacks, with its remedy.
   private(set) var warnings: [String] = []
   /// Why the deploy could not end.
   private(set) var refusals: [String] = []
@@ -55,6 +55,6 @@ struct MountCheck: Equatable {
 }
 
 extension PlacementForecast.Sharing {
-  /// All nodes that may have to mount it.
+  /// All nodes that may have to mount the volume.
   fileprivate var nodes: Set<String> { Set(hosts.values.joined()).union([copiedFrom].compactMap(\.self)) }
 }

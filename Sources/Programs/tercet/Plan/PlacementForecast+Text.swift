@@ -2,7 +2,7 @@ import APIDocuments
 import Cluster
 
 extension PlacementForecast {
-  /// Those of volumes and passwords.
+  /// The warnings about volumes and passwords.
   var warnings: [String] { (volumeWarnings ?? []) + (passwordWarnings ?? []) }
 
   /// Whether every task finds a node and its data, and no zone's loss interrupts anything.

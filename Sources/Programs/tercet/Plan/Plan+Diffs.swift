@@ -74,7 +74,7 @@ extension Plan {
 }
 
 extension Service {
-  /// Its configs with their paths in the container. The page of its routes has no path.
+  /// The service's configs with their paths in the container. The page of its routes has no path.
   fileprivate var configUses: [(id: SecretID, target: String?)] {
     var uses: [(id: SecretID, target: String?)] = []
     for mount in template.secrets ?? [] where mount.id.kind == .config {

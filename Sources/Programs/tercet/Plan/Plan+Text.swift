@@ -2,7 +2,7 @@ import APIDocuments
 import Cluster
 
 extension Plan {
-  /// For people; one line for each key that changes.
+  /// The plan as text for people, with one line for each key that changes.
   ///
   /// - Parameter showsDefaults: whether a new resource also lists the keys that have their default value. A change
   ///   back to a default is always shown.

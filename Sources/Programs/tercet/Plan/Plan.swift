@@ -6,7 +6,7 @@ import StackFile
 struct Plan: Encodable, Equatable {
   enum Action: String, Encodable {
     case add, change, remove
-    /// No longer in the file, but kept.
+    /// The resource is no longer in the file, but kept.
     case keep
   }
 
@@ -23,14 +23,14 @@ struct Plan: Encodable, Equatable {
     var effect: String?
     /// Why the service or one of its ports is down during the deploy, and the remedy; missing if it stays up.
     var downtime: String?
-    /// With `--diff`, for a changed or replaced config: the lines of a unified diff.
+    /// The lines of a unified diff of a changed or replaced config, with `--diff`.
     var diff: [String]?
   }
 
   struct KeyChange: Encodable, Equatable {
     let key: String
     let action: Action
-    /// Secrets are masked.
+    /// The old value. Secrets are masked.
     let old: String?
     let new: String?
     /// The key has its default value.
@@ -38,7 +38,7 @@ struct Plan: Encodable, Equatable {
   }
 
   let stack: String
-  /// In the order of names, services first.
+  /// The changes, in the order of names, services first.
   var changes: [Change]
   /// The cluster's forecast, which only `tercet plan` asks for.
   var placement: PlacementForecast?

@@ -5,7 +5,8 @@ import Cluster
 /// The secrets and configs that a command has sent ahead of the change that uses them.
 struct SecretUploads {
   private let client: OperatorClient
-  /// Without their content. An unconfirmed upload is not listed: withdrawing it could end another command's claim.
+  /// The confirmed uploads, without their content. An unconfirmed upload is not listed: withdrawing it could
+  /// end another command's claim.
   private var confirmed: [SecretDefinition] = []
 
   /// Runs `body`. If that fails, the uploads that have not come into force are withdrawn.

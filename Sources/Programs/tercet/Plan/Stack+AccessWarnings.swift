@@ -48,7 +48,7 @@ extension Stack {
 private struct AddressChange {
   /// Names the port and its former address.
   let subject: String
-  /// Nil for all addresses.
+  /// The address, or nil for all addresses.
   let address: String?
 }
 

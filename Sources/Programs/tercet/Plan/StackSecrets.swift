@@ -60,8 +60,8 @@ struct StackSecrets {
   /// Whether `planned` has the real content of every secret that changes. Configs do not count.
   var isPlannedInFull: Bool { obstacles.isEmpty && !uploadedAhead.contains { $0.kind == .secret } }
 
-  /// For the forecast: the stack that `upload` returns, with a placeholder for each content that it uploads. With
-  /// obstacles the forecast gets no secrets, and checks the rest.
+  /// The stack for the forecast: the one that `upload` returns, with a placeholder for each content that it
+  /// uploads. With obstacles the forecast gets no secrets, and checks the rest.
   var planned: Stack {
     var result = stack
     guard !obstacles.isEmpty else {

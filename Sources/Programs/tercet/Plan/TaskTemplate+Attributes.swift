@@ -3,7 +3,7 @@ import Quantities
 import Timing
 
 extension TaskTemplate {
-  /// All but the image.
+  /// All attributes but the image.
   var attributes: [Attribute] {
     Attribute.optional("image.build", imagePin?.summary) + processAttributes
       + Attribute.settings("environment", environment) + Attribute.settings("labels", labels)

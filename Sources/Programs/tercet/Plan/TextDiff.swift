@@ -1,6 +1,6 @@
 /// The difference between two files, in the unified format of `diff -u`.
 struct TextDiff {
-  /// With its line break, and compared by bytes.
+  /// A line, with its line break. Lines are compared by bytes.
   private typealias Line = ArraySlice<UInt8>
 
   private struct Row {

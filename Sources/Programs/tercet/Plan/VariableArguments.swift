@@ -18,7 +18,7 @@ struct VariableArguments: ParsableArguments {
       valueName: "program"))
   var rules: VariableRules?
 
-  /// Call it only once, because a file may be a pipe.
+  /// Call this only once, because a file may be a pipe.
   ///
   /// - Throws: `CommandFailure` if a file cannot be read.
   func read() throws -> VariableOptions {

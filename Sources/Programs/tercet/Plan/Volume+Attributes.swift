@@ -29,7 +29,7 @@ enum VolumeDeclaration: Equatable {
 }
 
 extension Stack {
-  /// By the volumes' keys.
+  /// The declarations, by the volumes' keys.
   var volumeDeclarations: [String: VolumeDeclaration] {
     var all: [String: VolumeDeclaration] = [:]
     for volume in volumes ?? [] { all[volume.name] = .local(volume.asDeclared) }
@@ -73,7 +73,7 @@ extension VolumeSpecification {
       + all.map { Attribute("x-" + $0.key, $0.value, isSecret: $0.isSecret, isFreeText: $0.isFreeText) }
   }
 
-  /// As its stack file has it.
+  /// The specification as its stack file has it.
   var asDeclared: VolumeSpecification {
     var result = self
     result.awaitsRestore = nil

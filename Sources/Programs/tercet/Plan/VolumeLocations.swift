@@ -4,7 +4,7 @@ import Cluster
 
 /// The nodes' answers to the question in which of some named volumes they have files.
 struct FilledVolumes {
-  /// By node, for the nodes that have answered.
+  /// The answers by node, for the nodes that have answered.
   var answers: [String: VolumeNames]
   /// The nodes that the cluster counts as lost.
   var lostNodes: Set<String>

@@ -3,9 +3,9 @@ import Cluster
 
 /// A backup, a drill or a restore that has ended.
 struct BackupGoal: Goal {
-  /// Also the run's identity.
+  /// The request's log index, which is also the run's identity.
   let index: UInt64
-  /// Or `stack/volume`, or `ClusterBackup.name`.
+  /// The database's name, or `stack/volume`, or `ClusterBackup.name`.
   let database: String
   /// The database that is restored with the volume. Its run has the same identity.
   var joined: String?
@@ -86,7 +86,7 @@ extension ProgressReport {
 
 /// A copy that has ended, in a database that need not have `backup:`.
 struct CopyGoal: Goal {
-  /// Also the run's identity.
+  /// The request's log index, which is also the run's identity.
   let index: UInt64
   let database: String
 

@@ -4,7 +4,7 @@ import APIDocuments
 struct DatabaseRequestGoal: Goal {
   enum End: Equatable {
     case writable, replicated
-    /// Replicated, after the node has made its copy.
+    /// The database is replicated, after the node has made its copy.
     case copied(node: String)
   }
 
@@ -29,7 +29,7 @@ struct DatabaseRequestGoal: Goal {
       ? .halted("\(database) was paused meanwhile; run `tercet db resume \(database)`") : .moving
   }
 
-  /// With the nodes' warnings, which say why a start or a copy fails.
+  /// The display's items, with the nodes' warnings, which say why a start or a copy fails.
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     guard let status = report.databases.first(where: { $0.name == database }) else { return [] }
     return [status.progressItem] + status.warningItems

@@ -8,7 +8,7 @@ struct DeployGoal: Goal {
   /// The stack's name, if it has an ingress.
   var ingress: String?
   var commands: [UpdateCommandGoal] = []
-  /// See `SharingGoal.earlierFailures`.
+  /// The attempts to fill a volume that had failed before: see `SharingGoal.earlierFailures`.
   var sharingFailures: [String: Int] = [:]
 
   var index: UInt64 { services.index }
@@ -32,7 +32,7 @@ struct DeployGoal: Goal {
 
   func progress(in report: ProgressReport) -> Progress {
     let own = report.databases.filter { databases.contains($0.name) }
-    // Before the services: they may be waiting for a database that will not start.
+    // Rejections come before the services: they may be waiting for a database that will not start.
     let rejections = own.compactMap(\.rejection)
     guard rejections.isEmpty else { return .failed(rejections.joined(separator: "\n")) }
     if let missing = databases.first(where: { name in !own.contains { $0.name == name } }) {
@@ -97,12 +97,13 @@ struct DeployGoal: Goal {
 }
 
 extension DatabaseStatus {
-  /// Whether its node has yet to give the primary the deployed roles, extensions or parameters, and may do so.
+  /// Whether the database's node has yet to give the primary the deployed roles, extensions or parameters,
+  /// and may do so.
   var isBeingConfigured: Bool { (awaitsSetup == true || awaitsReload == true) && paused != true }
 }
 
 extension ProgressReport {
-  /// Nil unless the stack has an ingress that no node holds.
+  /// The obstacle, or nil unless the stack has an ingress that no node holds.
   func ingressObstacle(ofStack stack: String) -> String? {
     guard let status = ingress(of: stack), !status.held else { return nil }
     return "the ingress is not held: \(status.summary); \(status.obstacles)"

@@ -6,7 +6,8 @@ struct DrainGoal: Goal {
   let index: UInt64
   let node: String
   let managers: [String]
-  /// The goal includes their replacements. Any other task leaves the node only when its replacement serves.
+  /// The goal includes these tasks' replacements. Any other task leaves the node only when its replacement
+  /// serves.
   var interrupted: [InterruptedTask] = []
 
   func progress(in report: ProgressReport) -> Progress {
@@ -33,7 +34,7 @@ struct DrainGoal: Goal {
     return report.services.filter { awaited.contains($0.name) }
   }
 
-  /// Nil once the replacements of all interrupted tasks are ready.
+  /// The replacements' progress, or nil once the replacements of all interrupted tasks are ready.
   private func replacementProgress(in report: ProgressReport) -> Progress? {
     let open = interrupted.map { $0.progress(in: report) }.filter { $0 != .done }
     return open.contains(.moving) ? .moving : open.first
@@ -80,7 +81,7 @@ struct DrainGoal: Goal {
     return items
   }
 
-  /// Nil for a task or a container, which the node's line counts.
+  /// The display's item, or nil for a task or a container, which the node's line counts.
   private func item(for obstacle: DrainStatus.Obstacle, in report: ProgressReport) -> ProgressDisplay.Item? {
     switch obstacle {
     case .runningJob(let name): .init(name: name, text: "waiting for the job's run to end")

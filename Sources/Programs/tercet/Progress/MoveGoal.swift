@@ -2,7 +2,7 @@ import APIDocuments
 
 /// A move that has ended, and whose services are ready on their new node.
 struct MoveGoal: Goal {
-  /// Also the move's identity.
+  /// The request's log index, which is also the move's identity.
   let index: UInt64
   let service: String
   /// The service was on that node already.
@@ -35,7 +35,7 @@ struct MoveGoal: Goal {
   func warnings(in report: ProgressReport) -> [String] { moved(in: report)?.warnings(in: report) ?? [] }
   func remaining(in report: ProgressReport) -> [String] { moved(in: report)?.remaining(in: report) ?? [] }
 
-  /// Nil until the move has succeeded.
+  /// The goal for the services, or nil until the move has succeeded.
   private func moved(in report: ProgressReport) -> ServicesGoal? {
     guard let move = move(in: report), move.succeeded ?? false else { return nil }
     return ServicesGoal(index: index, names: move.services)

@@ -8,7 +8,7 @@ enum Progress: Equatable {
   case halted(String)
   /// Tasks of the new revision failed and the service went back.
   case rolledBack(String)
-  /// It will not continue without an operator.
+  /// The change will not continue without an operator.
   case stuck(String)
   case failed(String)
 }
@@ -27,7 +27,7 @@ protocol Goal: Sendable {
   func warnings(in report: ProgressReport) -> [String]
   /// The work that is left when the goal is reached, such as a database's pending restart.
   func remaining(in report: ProgressReport) -> [String]
-  /// The result of its restore, which names the time of the data.
+  /// The result of the goal's restore, which names the time of the data.
   func restored(in report: ProgressReport) -> String?
   /// A further goal that depends on others, such as an issuer. The command gives it some time, and succeeds anyway.
   var sequel: (any Goal)? { get }

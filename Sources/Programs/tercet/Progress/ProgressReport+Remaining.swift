@@ -41,7 +41,7 @@ extension ServiceStatus {
     return "the rollout of \(name) is \(rollout.phase.words); see `tercet ps \(name)`"
   }
 
-  /// Why it lacks ready tasks.
+  /// Why the service lacks ready tasks.
   private var shortage: String {
     if let reason = hold ?? volumeObstacle?.message ?? volumeWait { return "\(reason); see `tercet status`" }
     if let pin, pin.waiting != nil { return "it \(pin.summary)" }

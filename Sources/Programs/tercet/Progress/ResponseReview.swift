@@ -7,7 +7,7 @@ struct ResponseReview {
   let stack: Stack
   let client: OperatorClient
 
-  /// One for each service that answers with errors. A node that is silent contributes nothing.
+  /// One warning for each service that answers with errors. A node that is silent contributes nothing.
   func warnings(after report: ProgressReport) async -> [String] {
     let names = stack.services.filter { !$0.visitorPorts.isEmpty }.map { "\(stack.name)/\($0.name)" }
     guard !names.isEmpty else { return [] }

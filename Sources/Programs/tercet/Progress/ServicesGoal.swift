@@ -4,7 +4,7 @@ import Cluster
 /// Services that have converged to their desired state.
 struct ServicesGoal: Goal {
   let index: UInt64
-  /// `stack/service`.
+  /// The services, as `stack/service`.
   let names: [String]
 
   private var caches: UpdateFlushGoal { UpdateFlushGoal(index: index, services: names) }
@@ -82,8 +82,9 @@ struct ServicesGoal: Goal {
 }
 
 extension ServiceStatus {
-  /// Nil unless its volumes keep a task from starting. A mismatch may have been repaired since its node last looked, so it
-  /// is certain only when a task that was placed since `index` has failed.
+  /// The progress, or nil unless the service's volumes keep a task from starting. A mismatch may have been
+  /// repaired since its node last looked, so it is certain only when a task that was placed since `index` has
+  /// failed.
   func blockedProgress(since index: UInt64) -> Progress? {
     let isRunning = tasks.contains { [.starting, .healthy, .serving].contains($0.phase) }
     guard let volumeObstacle, job == nil ? desired > 0 : !isRunning else { return nil }

@@ -3,7 +3,7 @@ import APIDocuments
 /// The shared volumes of some services have their files in their databases.
 struct SharingGoal: Goal {
   let index: UInt64
-  /// `stack/service`.
+  /// The services, as `stack/service`.
   let services: [String]
   /// By source, the attempts that had failed before the change. An operator may have removed their cause.
   var earlierFailures: [String: Int] = [:]

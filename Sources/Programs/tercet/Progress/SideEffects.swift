@@ -31,7 +31,8 @@ struct SideEffects: Sendable {
     otherDatabases = Set(databases)
   }
 
-  /// Call it before the change is submitted. That request follows, and reports a manager that does not answer.
+  /// Call this before the change is submitted. That request follows, and reports a manager that does not
+  /// answer.
   init(
     stacks: [String] = [], services: [String] = [], databases: [String] = [], node: String? = nil,
     _ client: OperatorClient

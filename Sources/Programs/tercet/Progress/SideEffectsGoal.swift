@@ -8,7 +8,7 @@ struct SideEffectsGoal: Goal {
   /// The entry that began the command's work.
   let start: UInt64
   let effects: SideEffects
-  /// Whether it covers only what the command answers for.
+  /// Whether the goal covers only what the command answers for.
   let isBinding: Bool
 
   func progress(in report: ProgressReport) -> Progress {
@@ -82,7 +82,8 @@ struct SideEffectsGoal: Goal {
 }
 
 extension ServiceStatus {
-  /// Whether it lacks a task that no node has got, and none of its other tasks is still to become ready.
+  /// Whether the service lacks a task that no node has got, and none of its other tasks is still to become
+  /// ready.
   var lacksPlace: Bool {
     let heard = tasks.filter { $0.phase != .unknown }
     guard job == nil else {

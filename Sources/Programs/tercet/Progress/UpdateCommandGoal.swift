@@ -5,7 +5,7 @@ import Cluster
 /// A command around the update of a service, or a job that other services wait for. A deploy waits for both.
 struct UpdateCommandGoal: Equatable {
   let service: ServiceName
-  /// Nil if the service is an awaited job.
+  /// The command's stage, or nil if the service is an awaited job.
   let stage: UpdateCommands.Stage?
 
   static func all(in stack: Stack) -> [UpdateCommandGoal] {

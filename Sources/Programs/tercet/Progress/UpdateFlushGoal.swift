@@ -26,7 +26,8 @@ struct UpdateFlushGoal: Goal {
     return progress.first { $0 != .moving } ?? .moving
   }
 
-  /// Nil unless a flush is held. The backend that holds it may be about to serve again, so the goal is only halted.
+  /// The progress, or nil unless a flush is held. The backend that holds it may be about to serve again, so
+  /// the goal is only halted.
   func hold(in report: ProgressReport) -> Progress? {
     let reasons = pending(in: report).filter(\.reachable).compactMap(\.heldFlush)
     return reasons.isEmpty ? nil : .halted(reasons.joined(separator: "\n"))

@@ -71,7 +71,7 @@ extension NodeVolumes {
     guard isDeleted else { throw GatewayError.refused(reason: "a container uses it") }
   }
 
-  /// None for a volume whose files are not in a directory of the node.
+  /// The volume's local copies; none for a volume whose files are not in a directory of the node.
   private func localCopies(of volume: NamedVolume) async throws -> [VolumeCopies.Copy] {
     volume.isDirectory ? try await store.copies(of: volume.name) : []
   }

@@ -38,7 +38,8 @@ struct NodeVolumes {
         copies.append(absence(of: source, "\(error)"))
       }
     }
-    // Read before the kept volumes: a container that is gone by then has left its volume among them.
+    // The containers are read before the kept volumes: a container that is gone by then has left its volume
+    // among them.
     let stopping = try await engine.servicesWithContainers().filter { !state.services.has($0) }
     var anonymous = try await anonymousVolumes()
     let sizes = await VolumeCopies.sizes(

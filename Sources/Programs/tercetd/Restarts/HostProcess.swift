@@ -5,7 +5,7 @@ import Support
 
 /// A long-lived process that the node depends on. Postgres is not among them: its driver observes and restarts it.
 struct HostProcess: Sendable {
-  /// In the order of their restart. The raw values are part of the API.
+  /// The programs, in the order of their restart. The raw values are part of the API.
   enum Program: String, CaseIterable {
     case containerd
     case shim = "containerd-shim"
@@ -18,7 +18,7 @@ struct HostProcess: Sendable {
     case tercetGuard = "tercet-guard"
     case tercetd
 
-    /// Nil for other programs, and for an Unbound, a JuiceFS or a shim that serves something else.
+    /// Returns nil for other programs, and for an Unbound, a JuiceFS or a shim that serves something else.
     init?(executable: String, arguments: @autoclosure () -> [String]) {
       let name = String(executable.split(separator: "/").last ?? "")
       guard let program = name.hasPrefix(Self.shim.rawValue) ? .shim : Self(rawValue: name) else {
@@ -45,7 +45,7 @@ struct HostProcess: Sendable {
 
   let pid: pid_t
   let program: Program
-  /// The path under which it was started.
+  /// The path under which the process was started.
   let executable: String
   let replacedFiles: [String]
 
@@ -115,7 +115,7 @@ struct HostProcess: Sendable {
     contents(of: "/proc/\(pid)/cmdline").split(separator: "\0").map(String.init)
   }
 
-  /// Not Foundation's, which builds an error for each of the kernel's threads.
+  /// Reads a link without Foundation, which builds an error for each of the kernel's threads.
   private static func link(_ path: String) -> String? {
     withUnsafeTemporaryAllocation(of: CChar.self, capacity: Int(PATH_MAX) + 1) { buffer in
       guard let start = buffer.baseAddress else { return nil }

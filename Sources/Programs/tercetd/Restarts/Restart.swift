@@ -38,7 +38,7 @@ enum Restart: Hashable {
     switch process.program {
     case .containerd, .dockerd, .varnishd, .tercetd:
       return process.unit.map { .restart(unit: $0) }
-    // They end with their containers, which Docker stops.
+    // These processes end with their containers, which Docker stops.
     case .shim, .dockerProxy:
       return all.filter { $0.program == .dockerd }.compactMap(\.unit).first.map { .restart(unit: $0) }
     case .haproxy:

@@ -40,10 +40,10 @@ struct BackupCommand: ParsableCommand {
     let stack: String
     let backup: BackupStatus
     let index: UInt64
-    /// Nil for a database.
+    /// The volume, or nil for a database.
     var volume: VolumeStatus?
 
-    /// Nil if the order stops and starts no task.
+    /// The order's side effects, or nil if the order stops and starts no task.
     func sideEffects(of order: BackupOrder, _ client: OperatorClient) async -> SideEffects? {
       if order.action == .restoreInPlace {
         let joined = order.joint == nil ? nil : volume?.database

@@ -48,7 +48,7 @@ extension DatabaseCommand {
 
     @OptionGroup var cluster: ClusterOptions
 
-    /// With `--json`.
+    /// The output with `--json`.
     private struct Report: Encodable {
       var deleted: [RemovedData] = []
       var spared: [RemovedData]

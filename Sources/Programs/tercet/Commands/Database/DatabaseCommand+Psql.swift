@@ -46,7 +46,7 @@ extension DatabaseCommand {
       var variables = ProcessInfo.processInfo.environment
       // These would send the connection, and so the password, to another server.
       for name in ["PGHOSTADDR", "PGSERVICE"] { variables[name] = nil }
-      // It needs Postgres' own TLS, for which the API's stands in.
+      // Channel binding needs Postgres' own TLS, for which the API's stands in.
       if route.isRelayed { variables["PGCHANNELBINDING"] = nil }
       variables["PGDATABASE"] = specification.name
       variables["PGCONNECT_TIMEOUT"] = variables["PGCONNECT_TIMEOUT"] ?? "20"

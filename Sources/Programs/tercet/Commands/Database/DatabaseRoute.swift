@@ -8,7 +8,7 @@ import Support
 /// API, or the server's own port if its node cannot relay.
 struct DatabaseRoute: Sendable {
   let specification: DatabaseSpecification
-  /// For libpq: the socket's directory, or the node's address.
+  /// The host for libpq: the socket's directory, or the node's address.
   let host: String
   private let tunnel: DatabaseTunnel?
 
@@ -48,7 +48,7 @@ struct DatabaseRoute: Sendable {
     rmdir(host)
   }
 
-  /// Nil for a node whose manager is away: its server may still be reachable.
+  /// The tunnel, or nil for a node whose manager is away: its server may still be reachable.
   private static func makeTunnel(to database: String, on node: String, _ client: OperatorClient) async throws
     -> DatabaseTunnel?
   {
@@ -62,7 +62,7 @@ struct DatabaseRoute: Sendable {
     }
   }
 
-  /// Only this user can enter it.
+  /// Only this user can enter the directory.
   private static func makeDirectory() throws -> String {
     // A socket's path has at most 107 bytes, and libpq splits a host at commas.
     let chosen = ProcessInfo.processInfo.environment["TMPDIR"] ?? ""

@@ -3,7 +3,7 @@ import APIDocuments
 
 /// The directories that removed and replaced databases have left on the nodes, judged by the databases that exist now.
 struct RemovedDataSurvey: Encodable {
-  /// Sorted by database, node and path.
+  /// The directories, sorted by database, node and path.
   var directories: [RemovedData]
   /// By node, why its directories are missing.
   let unreachable: [String: String]
@@ -74,7 +74,7 @@ extension OperatorClient {
       try await self.removedData(at: $0, measuringFor: seconds)
     }
     let found = answers.flatMap(\.value.directories)
-    // Read after the directories, so that it has every restore that has set one of them aside.
+    // The status is read after the directories, so that it has every restore that has set one of them aside.
     let databases = try await status(isCurrent: true).databases
     var histories: [String: [DatabaseHistory.Transition]] = [:]
     for database in databases where found.contains(where: { $0.database == database.name }) {

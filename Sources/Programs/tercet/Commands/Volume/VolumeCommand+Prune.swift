@@ -35,7 +35,7 @@ extension VolumeCommand {
 
     @OptionGroup var cluster: ClusterOptions
 
-    /// With `--json`.
+    /// The output with `--json`.
     private struct Report: Encodable {
       var deleted: [VolumeCopy] = []
       var spared: [VolumeCopy]

@@ -60,7 +60,7 @@ extension VolumeCommand {
 
     @OptionGroup var cluster: ClusterOptions
 
-    /// With `--json`.
+    /// The output with `--json`.
     private struct Report: Encodable {
       /// The volumes that no node that answered has any more; with `--dry-run`, those that would be deleted.
       var deleted: [VolumeList.Volume] = []

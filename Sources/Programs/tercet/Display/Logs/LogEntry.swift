@@ -11,7 +11,7 @@ struct LogEntry: Sendable {
 
   let milliseconds: Int64
   let text: String
-  /// It goes to standard error, because scripts read standard output as the log's own lines.
+  /// A diagnostic goes to standard error, because scripts read standard output as the log's own lines.
   var isDiagnostic = false
 
   init(_ milliseconds: Int64, _ text: String) {

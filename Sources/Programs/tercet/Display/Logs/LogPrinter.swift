@@ -13,7 +13,7 @@ struct LogPrinter {
   /// Whether a line says how each failed task ended.
   var showsEndings = false
   var failedRequests: FailedRequests?
-  /// For output that the operator has not asked for: without secrets and control characters.
+  /// Whether secrets and control characters are masked, for output that the operator has not asked for.
   var isMasked = false
   /// The nodes to ask; nil for all.
   var nodes: [String]?

@@ -32,7 +32,8 @@ struct LogText {
     return isPlain(text) ? text : text.escapingControls(keeping: [], preservingJSON: true)
   }
 
-  /// Without colours, which many programs write, and with all other control characters but tabs escaped.
+  /// The text without colours, which many programs write, and with all other control characters but tabs
+  /// escaped.
   static func harmless(_ text: String) -> String {
     guard !isPlain(text) else { return text }
     var text = text
@@ -40,7 +41,7 @@ struct LogText {
     return isPlain(uncoloured) ? uncoloured : uncoloured.escapingControls(keeping: ["\t"])
   }
 
-  /// Without the sequences of the form `ESC [ 1;31 m`.
+  /// The text without the sequences of the form `ESC [ 1;31 m`.
   private static func withoutColours(_ text: UnsafeBufferPointer<UInt8>) -> String {
     var kept: [UInt8] = []
     kept.reserveCapacity(text.count)

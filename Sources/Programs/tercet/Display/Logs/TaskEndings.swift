@@ -8,7 +8,7 @@ struct TaskEndings {
   private static let lateMilliseconds: Int64 = 1_000
   private static let maximumHeldLines = 10_000
 
-  /// In the order of their time.
+  /// The pending lines, in the order of their time.
   private var pending: ArraySlice<LogLine>
   private var held: [LogLine] = []
 
@@ -16,7 +16,7 @@ struct TaskEndings {
     pending = endings.sorted { $0.wallClockMilliseconds < $1.wallClockMilliseconds }[...]
   }
 
-  /// Nil unless the task has failed.
+  /// The task's line, or nil unless the task has failed.
   static func line(for task: EndedTask) -> LogLine? {
     guard task.state == .failed || task.healthCheck != nil, let id = UInt64(task.id, radix: 36) else {
       return nil

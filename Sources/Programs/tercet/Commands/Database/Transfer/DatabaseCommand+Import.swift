@@ -51,7 +51,7 @@ extension DatabaseCommand {
       let database: String
       let tables: Int
       let largeObjects: Int
-      /// Missing if there are none.
+      /// The warnings; missing if there are none.
       let warnings: [String]?
     }
 

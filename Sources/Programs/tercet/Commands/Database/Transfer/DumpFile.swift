@@ -89,7 +89,7 @@ struct DumpFile: Sendable {
     return (name(after: ["SCHEMA", "-"]) ?? name(after: ["COMMENT", "-", "SCHEMA"])).map { .schema($0) }
   }
 
-  /// False for an archive.
+  /// Whether the dump is plain SQL; false for an archive.
   private static func isPlain(_ path: String, name: String) throws -> Bool {
     let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
     defer { try? file.close() }

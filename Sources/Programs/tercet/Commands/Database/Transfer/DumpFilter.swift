@@ -7,7 +7,7 @@ struct DumpFilter: Sendable {
   struct Relation: Decodable, Sendable {
     var schema: String
     var name: String
-    /// With its schema, and quoted for SQL.
+    /// The relation's name, with its schema, and quoted for SQL.
     var identity: String
   }
 
@@ -39,7 +39,7 @@ struct DumpFilter: Sendable {
     self.mayOmitRows = mayOmitRows
   }
 
-  /// Nil if the line stays as it is. Both include their line break.
+  /// The line's replacement, or nil if the line stays as it is. Both include their line break.
   mutating func replacement(for line: UnsafeRawBufferPointer) -> String? {
     switch position {
     case .rows:
