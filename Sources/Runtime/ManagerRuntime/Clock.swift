@@ -8,7 +8,7 @@ enum Clock {
     Instant(nanoseconds: read(CLOCK_BOOTTIME))
   }
 
-  /// Milliseconds since 1970.
+  /// The wall-clock time, in milliseconds since 1970.
   static var wallMilliseconds: Int64 {
     read(CLOCK_REALTIME) / 1_000_000
   }

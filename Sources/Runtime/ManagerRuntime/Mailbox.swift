@@ -8,7 +8,7 @@ internal import Synchronization
 final class Mailbox: Sendable {
   /// Everything added since the last `takeAll`.
   struct Content: Sendable {
-    /// In the order they came.
+    /// The inputs, in the order they came.
     var inputs: [Manager.Input] = []
     var submissions: [Manager.Submission] = []
     var purges: [Manager.PurgeRequest] = []

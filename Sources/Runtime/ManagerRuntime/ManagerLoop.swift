@@ -10,7 +10,7 @@ internal import Raft
 
 /// The components that carry out effects.
 struct EffectHandlers: Sendable {
-  /// Nil on a worker.
+  /// The log store, or nil on a worker.
   var store: LogStore?
   var peers: Peers
   /// The peers that the configuration names.

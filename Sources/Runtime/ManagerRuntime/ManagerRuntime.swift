@@ -18,7 +18,7 @@ public final class ManagerRuntime: Sendable {
   private let mailbox: Mailbox
   public let node: String
   public let drivers: Drivers
-  /// See `Restored.unappliedAuthorityKey`.
+  /// The authority's key that is not applied yet: see `Restored.unappliedAuthorityKey`.
   public let unappliedAuthorityKey: SecretContent?
   private let store: LogStore?
   private let peers: Peers
@@ -157,7 +157,7 @@ public final class ManagerRuntime: Sendable {
   /// The links to the other nodes.
   public var links: [PeerStatus] { peers.status() }
 
-  /// See `Peers.setAlternatives`.
+  /// Sets the peers' alternative addresses: see `Peers.setAlternatives`.
   public func setAlternativeAddresses(_ addresses: [NodeID: [String]]) { peers.setAlternatives(addresses) }
 
   /// Replaces the faults of the links to other nodes.

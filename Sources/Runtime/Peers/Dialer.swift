@@ -29,7 +29,7 @@ final class Dialer: LinkOwner {
   private var state = State.waiting(nil)
   /// The connection that is greeting beside an open one that has stalled.
   private var replacement: Link?
-  /// Set from a link's stall or loss until a link works again.
+  /// The probe is set from a link's stall or loss until a link works again.
   private var probe: HealProbe? { didSet { oldValue?.stop() } }
   private var failures = 0
   /// The greetings that took too long since a link last opened.
@@ -294,7 +294,8 @@ final class Dialer: LinkOwner {
     }
   }
 
-  /// One line for each change of reason: a peer that is down for a week is not worth a line each attempt.
+  /// Logs one line for each change of reason: a peer that is down for a week is not worth a line each
+  /// attempt.
   private func log(_ failure: LinkFailure) {
     let isChange = lastLogged != failure.code
     lastLogged = failure.code

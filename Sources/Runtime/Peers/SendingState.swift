@@ -13,9 +13,10 @@ struct SendingState {
   /// TCP has timed out and is backing off, although the peer has room for more data.
   let isStalled: Bool
   let isRetransmitting: Bool
-  /// Modulo 2³².
+  /// The acknowledged bytes, modulo 2³².
   let acknowledgedBytes: UInt64
-  /// Those of this connection. The count of sent packets has 32 bits, and the losses fall when a duplicate is reported.
+  /// The packet counts of this connection. The count of sent packets has 32 bits, and the losses fall when a
+  /// duplicate is reported.
   let packets: PacketCounts
 }
 
