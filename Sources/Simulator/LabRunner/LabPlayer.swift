@@ -60,7 +60,7 @@ package final class LabPlayer {
   private let options: LabOptions
   private var lab: Lab?
   private var plone: PloneWorkload?
-  /// Those of the last scenario, one of which the kept lab has.
+  /// The tolerances of the last scenario, one of which the kept lab has.
   private var tolerances: Set<Duration> = []
   private var growth = Growth()
   /// When the lab's first scenario began.

@@ -203,7 +203,8 @@ extension LabRun {
     return findings
   }
 
-  /// For a run that has not converged: its secondary may lag, and its primary may be down or still replaying.
+  /// Checks the primary's rows for a run that has not converged: its secondary may lag, and its primary may
+  /// be down or still replaying.
   func checkRowsOfPrimary() -> [Finding] {
     guard scenario.start == .settled, !lab.options.isInterrupted(), let zone = observer.databaseMembers.first,
       goals.query("SELECT pg_is_in_recovery()", at: zone) == ["f"],

@@ -142,13 +142,13 @@ extension LabRun {
     case .restoreBeside: order.action = .restore
     case .restoreJointly: order.joint = true
     case .restoreElsewhere: return release(restoring: order)
-    // They are refused before the run.
+    // These operations are refused before the run.
     case .accept, .delete, .fill: return nil
     }
     return Request(.backup(order))
   }
 
-  /// As `tercet release --restore`.
+  /// The same request as `tercet release --restore` makes.
   private func release(restoring order: BackupOrder) -> Request? {
     let volumes = goals.currentStatus()?.volumes ?? []
     guard let volume = volumes.first(where: { $0.name == order.database }) else { return nil }

@@ -267,7 +267,7 @@ final class LabRun {
 }
 
 extension Scenario.Condition {
-  /// Seconds between two tests: some of them ask the managers or the engines.
+  /// The seconds between two tests: some of them ask the managers or the engines.
   fileprivate var interval: Double {
     switch self {
     case .status: 1

@@ -3,7 +3,7 @@ import Timing
 
 /// A line of a scenario that real zones cannot play.
 package struct Obstacle: Hashable, Sendable {
-  /// From 1; 0 if the text has no such line.
+  /// The line, from 1; 0 if the text has no such line.
   package var line: Int
   package var reason: String
 }
@@ -12,7 +12,7 @@ extension Scenario {
   /// Each client of the load is a thread with connections of its own.
   private static let mostClientsOnLab = 64
 
-  /// Why it cannot run on the lab, in the order of its lines; empty if it can.
+  /// Why the scenario cannot run on the lab, in the order of its lines; empty if it can.
   ///
   /// - Parameter text: its file, for the numbers of lines other than steps.
   package func obstaclesOnLab(text: String, isPlone: Bool = false) -> [Obstacle] {

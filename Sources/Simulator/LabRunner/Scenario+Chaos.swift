@@ -98,9 +98,9 @@ extension Incident {
     case .wipe: false
     // The check of growth would take a kept copy for a leak.
     case .snapshot where isPlone, .revert where isPlone: false
-    // It would excuse lost rows. `LabRun.revert` never makes it necessary.
+    // A takeover would excuse lost rows. `LabRun.revert` never makes it necessary.
     case .operate(.takeOver, _): false
-    // They end driver faults.
+    // These incidents end driver faults.
     case .docker(_, .healthy), .varnish(_, .healthy), .haproxy(_, .healthy): false
     // Six backends do not fit on a small machine, and Solr's data cannot leave its node.
     case .operate(.scale, _) where isPlone, .operate(.forget, _) where isPlone: false

@@ -13,7 +13,7 @@ struct Request: Sendable {
   var disruption = Disturbance.Disruption.none
   var chosenCopy: Zone?
   var order: ClientHistory.RestoreOrder?
-  /// It sets its register at some time after the answer, or never.
+  /// Whether the request sets its register at some time after the answer, or never.
   var isDeferred = false
 
   init(_ intent: OperatorIntent, disruption: Disturbance.Disruption = .none) {
@@ -77,7 +77,7 @@ extension Clients {
 
   // MARK: Single requests
 
-  /// Returns whether it was applied.
+  /// Submits the request, and returns whether it was applied.
   @discardableResult
   func submit(_ request: Request, at zone: Zone, with api: OperatorAPI) -> Bool {
     var call = ClientHistory.Call(zone: zone, summary: request.summary, called: observer.now)

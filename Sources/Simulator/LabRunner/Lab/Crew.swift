@@ -2,7 +2,7 @@ import Foundation
 import Synchronization
 import Timing
 
-/// Seconds since the machine started. Containers read the same clock from `/proc/uptime`.
+/// The seconds since the machine started. Containers read the same clock from `/proc/uptime`.
 var uptime: Double {
   var time = timespec()
   clock_gettime(CLOCK_BOOTTIME, &time)
@@ -19,7 +19,7 @@ extension Instant {
 }
 
 extension Double {
-  /// With one decimal, for messages.
+  /// The number with one decimal, for messages.
   package var tenths: String { String(format: "%.1f", self) }
 }
 

@@ -47,7 +47,7 @@ extension Faults {
     }
   }
 
-  /// For the next scenario on the same lab.
+  /// Resets the links for the next scenario on the same lab.
   func resetLinks() throws(Finding) {
     for link in usualQualities.keys { try set(.usual, of: link) }
   }

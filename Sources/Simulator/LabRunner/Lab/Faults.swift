@@ -67,7 +67,7 @@ final class Faults {
 
   func has(_ kind: Kind, _ zone: Zone) -> Bool { open[Fault(zone: zone, kind: kind)] != nil }
 
-  /// Whether it has power, has finished booting, and is not frozen.
+  /// Whether the zone has power, has finished booting, and is not frozen.
   func isUp(_ zone: Zone) -> Bool { !has(.power, zone) && !has(.frozen, zone) && transitions[zone] == nil }
 
   func runsManager(_ zone: Zone) -> Bool { observer.manager(zone).isRunning }
@@ -128,7 +128,7 @@ final class Faults {
     for zone in Zone.allCases { try finishTransition(zone) }
   }
 
-  /// It also thaws the zone, because a frozen one would not answer the next command.
+  /// Finishing also thaws the zone, because a frozen one would not answer the next command.
   private func finishTransition(_ zone: Zone) throws(Finding) {
     try thaw([zone])
     try transitions.removeValue(forKey: zone)?.wait(seconds: 180)
@@ -344,7 +344,7 @@ final class Faults {
 
   private func crashContainer(in zones: [Zone]) -> Bool {
     noteMoment(of: .server, in: zones)
-    // It fails where no container runs.
+    // The command fails where no container runs.
     let crashed = zones.filter { (try? lab.run("container", $0.rawValue, "crash")) != nil }
     if !crashed.isEmpty { observer.count(.crashes) }
     return !crashed.isEmpty
@@ -374,7 +374,7 @@ final class Faults {
     case .postgres(_, .healthy):
       try end(.postgresOverloaded, in: zones) { ["postgres", $0, "relieve"] }
       try end(.postgresDisk, in: zones) { ["free", $0, "postgres"] }
-    // They end driver faults, which real zones do not have.
+    // These incidents end driver faults, which real zones do not have.
     case .docker(_, .healthy), .varnish(_, .healthy), .haproxy(_, .healthy): break
     default: throw Finding(.lab, "real zones cannot do `\(incident.text)`")
     }

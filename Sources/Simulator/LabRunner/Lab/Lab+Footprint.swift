@@ -23,13 +23,14 @@ extension Lab {
     return footprint
   }
 
-  /// In seconds. A restart hides what a manager had leaked until then.
+  /// The manager's age, in seconds. A restart hides what a manager had leaked until then.
   func managerAge(in zone: Zone) -> Int? {
     let age = try? run("exec", zone.rawValue, "ps", "-o", "etimes=", "-C", "tercetd")
     return age?.split(whereSeparator: \.isWhitespace).compactMap { Int($0) }.max()
   }
 
-  /// Without the Raft log, ended tasks and failed requests, which grow up to limits of their own.
+  /// The manager's bytes, without the Raft log, ended tasks and failed requests, which grow up to limits of
+  /// their own.
   static func managerBytes(in directory: String) -> Int? {
     bytes(in: directory) { path in
       ["raft.sqlite", "tasks-", "requests-", "slow-requests-"].contains { path[0].hasPrefix($0) }
@@ -42,8 +43,8 @@ extension Lab {
     "backup_manifest", "backup_label.old",
   ]
 
-  /// Without each server's log and `ownedByPostgres`, and without the one `kept-` directory that a database may
-  /// have.
+  /// The databases' bytes, without each server's log and `ownedByPostgres`, and without the one `kept-`
+  /// directory that a database may have.
   static func databaseBytes(in directory: String) -> Int? {
     let leftOut = names(in: directory).flatMap { database in
       let kept = names(in: "\(directory)/\(database)").filter { $0.hasPrefix("kept-") }.sorted().suffix(1)

@@ -83,7 +83,7 @@ final class Observer: Sendable {
 
   func stop() { crew.stop() }
 
-  /// Seconds since the scenario's time zero.
+  /// The seconds since the scenario's time zero.
   var now: Double { uptime - origin }
 
   func read<Value: Sendable>(_ body: (State) -> Value) -> Value { state.withLock { body($0) } }

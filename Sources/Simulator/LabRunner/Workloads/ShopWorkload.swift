@@ -185,7 +185,7 @@ struct ShopWorkload: Workload {
 }
 
 extension TaskTemplate {
-  /// With their names as `stack/volume`.
+  /// The volumes, with their names as `stack/volume`.
   fileprivate var volumes: [(name: String, mount: Mount)] {
     mounts.filter { $0.kind != .bind }.map { ($0.source.replacing("_", with: "/"), $0) }
   }

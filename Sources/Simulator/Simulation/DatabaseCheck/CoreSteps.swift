@@ -59,7 +59,7 @@ struct CoreSteps: Sendable {
 
   struct NodeInput: Hashable, Sendable {
     var process: Handle
-    /// 0 until the manager's state has been current.
+    /// The state's handle, which is 0 until the manager's state has been current.
     var state: Handle
     var heard: Trio<Heard>
     var stimulus: Stimulus
@@ -98,7 +98,7 @@ struct CoreSteps: Sendable {
   }
 
   private var states = Table<StateKey, State>()
-  /// By the handle of the state, less one.
+  /// The databases, by the handle of the state, less one.
   private var databases: [Database] = []
   private(set) var processes = Table<[Int], Process>()
   private(set) var leaders = Table<[Int], Leader>()
@@ -109,7 +109,7 @@ struct CoreSteps: Sendable {
   private var nodeSteps: [NodeInput: Handle] = [:]
   private var decisions: [LeaderInput: Decision] = [:]
   private var leaderJumps: [[Handle]: Handle] = [:]
-  /// By the handle of the process, less one.
+  /// The summaries, by the handle of the process, less one.
   private var summaries: [(report: Handle, hasStep: Bool)] = []
   private(set) var newProcesses = Trio<Handle>(repeating: 0)
   private(set) var newLeader: Handle = 0
@@ -238,7 +238,7 @@ struct CoreSteps: Sendable {
     var report = Report(
       description: Self.descriptions[process.node], process: 1, sequence: 1, appliedIndex: 0)
     process.reconciler.fill(&report, state)
-    // They count attempts, and only the leader's name a remedy.
+    // The problems count attempts, and only the leader's name a remedy.
     report.problems = []
     process.report = reports.handle(of: report, report)
     let next = handle(of: process)

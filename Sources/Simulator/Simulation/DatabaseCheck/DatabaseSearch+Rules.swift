@@ -6,11 +6,12 @@ import Timing
 /// The fate of the commits.
 struct Truth: Hashable, Sendable {
   var acknowledged: Commits = 0
-  /// Those whose loss an operator has accepted, or could not be detected.
+  /// The commits whose loss an operator has accepted, or could not be detected.
   var excused: Commits = 0
-  /// Those that the leader could know of at the last jump of time. It records them before the cluster comes to rest.
+  /// The commits that the leader could know of at the last jump of time. It records them before the cluster
+  /// comes to rest.
   var due: Commits = 0
-  /// Those that the log must know of.
+  /// The commits that the log must know of.
   var recorded: Commits = 0
   /// Whether a revert or a takeover has happened. Without one, the healed cluster needs no operator.
   var mayNeedOperator = false
@@ -22,7 +23,7 @@ struct NodeTruth: Hashable, Sendable {
   var heard: Commits = 0
   /// The commits that a revert took from its copy.
   var reverted: Commits = 0
-  /// Those of them whose absence could not be detected.
+  /// The reverted commits whose absence could not be detected.
   var undetectable: Commits = 0
   /// An operator has chosen the other copy, and this node may not know yet.
   var isGivenUp = false

@@ -73,7 +73,7 @@ public struct DatabaseSearchSlice: Sendable {
     self.bounds = bounds
   }
 
-  /// These take seconds.
+  /// These slices take seconds.
   public static let small: [DatabaseSearchSlice] = [
     DatabaseSearchSlice("two crashes") { $0.budget.crashes = 2 },
     DatabaseSearchSlice("a failed step, with short jumps") {
@@ -83,7 +83,7 @@ public struct DatabaseSearchSlice: Sendable {
     DatabaseSearchSlice("a delay") { $0.budget.delays = 1 },
   ]
 
-  /// These take minutes together.
+  /// These slices take minutes together.
   public static let large: [DatabaseSearchSlice] = [
     DatabaseSearchSlice("a switchover") { $0.budget.switchovers = 1 },
     DatabaseSearchSlice("a cut") { $0.budget.cuts = 1 },

@@ -10,7 +10,7 @@ struct TimelessKeys: Sendable {
   private static let ignored: Set<String> = [
     // Numbers of actions, deadlines that the search does not use, constants and texts.
     "newest", "nextPass", "settings", "anchor", "diagnostics",
-    // Derived from the state.
+    // This field is derived from the state.
     "assignments",
     // These only pace a rejoining node, and the correction of settings, which nothing in the search alters.
     "flapDampers", "apartSince", "judgedAt", "at",
@@ -18,7 +18,7 @@ struct TimelessKeys: Sendable {
   /// No timeout that adds up durations is longer.
   private static let longestDuration = Duration.seconds(10)
 
-  /// Reflection is slow. By the hash of a value, its type and the time.
+  /// The known keys, by the hash of a value, its type and the time. Reflection is slow.
   private var known: [Int: Int] = [:]
 
   mutating func key(of value: Any, at now: Instant) -> Int {

@@ -32,7 +32,7 @@ extension ClusterSimulation {
 
   func isInForce(_ invariant: Invariant) -> Bool { suspension(of: invariant) == nil }
 
-  /// Call it once a second.
+  /// Call this once a second.
   mutating func sampleExcuses() {
     excused.samples += 1
     for invariant in Invariant.allCases {

@@ -26,7 +26,7 @@ public enum Excuse: String, CaseIterable, Sendable {
   case lateStart, shortCertificate
 
   public struct Terms: Sendable {
-    /// The invariants that it can excuse.
+    /// The invariants that the excuse covers.
     public let scope: [Invariant]
     public let reason: String
     public let end: String
@@ -34,7 +34,7 @@ public enum Excuse: String, CaseIterable, Sendable {
     public var manual: String?
   }
 
-  /// Such as `no-quorum`.
+  /// The excuse's name, such as `no-quorum`.
   public var name: String { rawValue.map { $0.isUppercase ? "-\($0.lowercased())" : "\($0)" }.joined() }
 
   private static let nextCalmFault = "A fault meets a calm cluster, 6 s or more later."

@@ -2,7 +2,7 @@ import Cluster
 import Manager
 import Timing
 
-/// `Invariant.shortFaultsDoNoHarm` and `Invariant.tasksStayUntilReplaced`.
+/// Checks `Invariant.shortFaultsDoNoHarm` and `Invariant.tasksStayUntilReplaced`.
 ///
 /// A fault that meets a calm cluster puts them in force. They stay in force until something happens that may rightly
 /// stop a container or a server: `Incident.severity`, `excused(by:)` and `interruptions` list all of that.
@@ -32,7 +32,7 @@ struct HarmRule: Sendable {
   ]
 
   var protected: [Subject] = []
-  /// Looked up only.
+  /// The map is looked up only.
   var excuses: [Subject: (excuse: Excuse, at: Instant)] = [:]
   /// The present fault, until `gap` after its end.
   var fault: (began: Instant, ended: Instant?)?
@@ -165,7 +165,8 @@ extension ClusterSimulation {
       && service.stack != ExampleStack.certificateStack.name
   }
 
-  /// By the models, so that it does not matter which incident ends a fault.
+  /// Whether a passing fault lasts, judged by the models, so that it does not matter which incident ends a
+  /// fault.
   private var hasPassingFault: Bool {
     !flapping.isEmpty || network.hasFault(usual: usualQualities, at: now)
       || machines.indices.contains {

@@ -2,7 +2,7 @@ import Cluster
 import Manager
 import Raft
 
-/// `Invariant.noActionBelowMinimumLevel`.
+/// Checks `Invariant.noActionBelowMinimumLevel`.
 struct LevelRule: Sendable {
   /// The intents that were written anywhere before `raisedAt` was known, and all raises. Looked up, never iterated.
   private var intents: [Position: Intent] = [:]

@@ -4,14 +4,14 @@ import Timing
 
 /// The invariants about the end of a task and the start of its replacement.
 struct LifecycleRule: Sendable {
-  /// For reports, decisions, the pause between two stops, and the models' coarse steps.
+  /// The time for reports, decisions, the pause between two stops, and the models' coarse steps.
   static let slack = Duration.seconds(12)
 
   /// The last time of a fault other than a container's, or of a request that may stop tasks and is no update.
   var troubledAt: Instant?
   /// When a hung task's container last ended. The next one has had to wait for that.
   var hungTaskEndedAt = Instant.origin
-  /// Nil without a scheduler.
+  /// The scheduler's kind, or nil without a scheduler.
   var scheduler: SchedulerKind?
   /// By machine, the last time at which no other node could tell the leader of it and its containers.
   var unreachedAt = SmallMap<Int, Instant>()

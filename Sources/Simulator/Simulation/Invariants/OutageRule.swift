@@ -8,14 +8,16 @@ import ServerSupport
 struct OutageRule: Sendable {
   /// The checks, one a second, since the site was last served.
   var seconds = 0
-  /// Those of them at which the outage last had its problem, and its alert.
+  /// The checks at which the outage last had its problem, and its alert.
   var explainedAt = 0
   var alertedAt = 0
-  /// The last one at which ordinary work explained it. The alert's delay starts again when that work ends.
+  /// The last check at which ordinary work explained the outage. The alert's delay starts again when that
+  /// work ends.
   var plannedAt: Int?
   /// The services that had the replacement of a failed task at one of them.
   var failedServices: Set<ServiceName> = []
-  /// By machine. They run only during an outage, because a status is costly, and end with their process.
+  /// The alert watches, by machine. They run only during an outage, because a status is costly, and end with
+  /// their process.
   var watches: [Int: (life: Int, watch: AlertWatch)] = [:]
 }
 
@@ -99,7 +101,8 @@ extension ClusterSimulation {
     return groups.contains(where: \.isEmpty) ? [] : groups.flatMap(\.self)
   }
 
-  /// By the state and the models, and not by the alert rules that are under test.
+  /// Whether the outage is planned, judged by the state and the models, and not by the alert rules that are
+  /// under test.
   private var isOutagePlanned: Bool {
     guard let state = newestState else { return false }
     return !state.nodesAllowingDowntime.isEmpty

@@ -10,8 +10,8 @@ struct PlannedUpdate: Sendable {
   let services: [ServiceName]
   /// The services for which the plan has announced that all tasks stop.
   let announced: [ServiceName]
-  /// The announced ones that have a single task, and have not been seen without it. With several tasks, the time that
-  /// their images take decides whether all stop at once.
+  /// The announced services that have a single task, and have not been seen without it. With several tasks,
+  /// the time that their images take decides whether all stop at once.
   var awaited: [ServiceName]
 }
 

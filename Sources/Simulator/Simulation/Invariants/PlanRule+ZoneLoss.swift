@@ -14,7 +14,7 @@ struct PlannedZoneLoss: Sendable {
   let nodes: NodeMap
   let recoveries: UInt64
   let stops: [ServiceName]
-  /// Those that have yet to get a task in another zone.
+  /// The services that have yet to get a task in another zone.
   var restarts: [ServiceName]
   /// Since when the zone has been off, and one leader has been in touch with all other machines.
   var isClear: (since: Instant, term: Term)?
@@ -47,7 +47,8 @@ extension ClusterSimulation {
     plans.zoneLoss = loss
   }
 
-  /// Nil unless the nodes are one whole zone, and all tasks were in their places before its loss.
+  /// The forecast, or nil unless the nodes are one whole zone, and all tasks were in their places before its
+  /// loss.
   private mutating func forecast(ofLosing lost: [String], in state: State) -> PlannedZoneLoss? {
     guard let zone = lost.first.flatMap({ state.nodes[$0]?.zone }),
       state.nodes.values.filter({ $0.zone == zone }).map(\.name) == lost,
@@ -76,7 +77,7 @@ extension ClusterSimulation {
       restarts: restarts)
   }
 
-  /// Most stacks have none, which saves their forecast.
+  /// Most stacks have no such service, which saves their forecast.
   private func hasService(confinedTo nodes: [String], inStack stack: String, _ state: State) -> Bool {
     state.services.keys.contains { name in
       guard name.stack == stack else { return false }

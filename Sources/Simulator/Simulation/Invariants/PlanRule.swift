@@ -33,7 +33,7 @@ struct PlanRule: Sendable {
   var nextPlan = Instant.origin
   var update: PlannedUpdate?
   var zoneLoss: PlannedZoneLoss?
-  /// Those of the newest state.
+  /// The lost nodes of the newest state.
   var lostNodes: [String] = []
   var tally = Tally()
 
@@ -46,7 +46,7 @@ struct PlanRule: Sendable {
 
 /// The entries that may make a plan outdated, as far as they were written anywhere.
 struct ChangeLedger: Sendable {
-  /// Looked up, never iterated.
+  /// The set is looked up, never iterated.
   private var changes: Set<Index> = []
   /// The last change that no controller has proposed.
   private(set) var lastRequest: Index = 0

@@ -11,7 +11,8 @@ struct ReplicaRule: Sendable {
   /// The entries that may change the number, and were written anywhere. Looked up, never iterated.
   private var proposals: [Position: Proposal] = [:]
   private var model = Replicas(count: 1, isManual: false)
-  /// False after an entry that the model cannot follow, until it has begun again from a state.
+  /// Whether the model is exact. False after an entry that the model cannot follow, until it has begun again
+  /// from a state.
   private var isExact = false
   /// The numbers that each deploy without `replicas` has given. A request has several if a recovery has lost its entry.
   private(set) var results: [RequestID: [Int]] = [:]

@@ -11,7 +11,7 @@ struct SiteRule: Sendable {
     var isBinding: Bool
   }
 
-  /// By machine.
+  /// The opportunities, by machine.
   var opportunities = SmallMap<Int, Opportunity>()
   /// The last sample at which more was wrong than a cut between the data zones.
   var troubledAt = Instant.origin
@@ -27,7 +27,7 @@ struct SiteRule: Sendable {
 
 extension ClusterSimulation {
   private static let servedAfterCutWithin = Duration.seconds(10)
-  /// Besides `relax_after`.
+  /// The time limit, besides `relax_after`.
   private static let servedWithin = Duration.seconds(18)
   /// A half-working machine and a damped ingress are each granted 30 s.
   private static let servedDespiteDoubtsWithin = Duration.seconds(70)
@@ -124,7 +124,7 @@ extension ClusterSimulation {
     databaseNames.compactMap { state.databases[$0] }
   }
 
-  /// It has every acknowledged row, and the log can know that.
+  /// Whether the machine's copy has every acknowledged row, and the log can know that.
   private func hasWholeCopy(of database: Database, on index: Int) -> Bool {
     let name = database.specification.name
     guard database.completeCopies.contains(machines[index].name), let model = machines[index].databases[name],
@@ -194,7 +194,8 @@ extension ClusterSimulation {
 }
 
 extension Machine {
-  /// Whether its uplink, its firewall, its engine, its load balancer or one of its servers has a fault, or it shuts down.
+  /// Whether the machine's uplink, its firewall, its engine, its load balancer or one of its servers has a
+  /// fault, or it shuts down.
   var hasServiceFault: Bool {
     let faults = [
       !uplink.isUp, network.fault != .healthy, containers.isDown, containers.isFailing, containers.isHalfDone,

@@ -1,14 +1,14 @@
 import Cluster
 import Raft
 
-/// `Invariant.deployersGainNothing` and `Invariant.deployersSpareOtherStacks`.
+/// Checks `Invariant.deployersGainNothing` and `Invariant.deployersSpareOtherStacks`.
 ///
 /// It applies the committed entries to a state of its own, because a manager may apply several in one step. It never asks
 /// `Policy`: it compares the services before and after each entry, and tries the other stack's commands on both states.
 struct TeamRule: Sendable {
   /// A privilege, or a gap in a protection, that only an admin may give to a stack.
   private enum Gain: Hashable {
-    /// It belongs to the program that it was given to.
+    /// A capability belongs to the program that it was given to.
     case capability(TaskTemplate)
     case portBesideProtection(Int)
     case openRoute
@@ -21,9 +21,9 @@ struct TeamRule: Sendable {
     var isPrivilegedInAdminsFile = false
   }
 
-  /// After the last committed entry that any manager has applied.
+  /// The state after the last committed entry that any manager has applied.
   private(set) var state: State
-  /// Looked up, never iterated.
+  /// The map is looked up, never iterated.
   private var proposals: [Position: Proposal] = [:]
   private var ledgers: [Team: Ledger] = [:]
   private var hasLostEntries = false
@@ -154,7 +154,7 @@ struct TeamRule: Sendable {
 }
 
 extension Intent {
-  /// The team whose version it may change: by a command, or by the failure of an update.
+  /// The team whose version the intent may change: by a command, or by the failure of an update.
   fileprivate var team: Team? {
     switch self {
     case .deploy(let stack): Team(rawValue: stack.name)

@@ -4,7 +4,7 @@ import Timing
 struct Clock: Hashable, Sendable {
   private var simulated = Instant.origin
   private var local: Instant
-  /// Parts per million; from -100,000 to 100,000.
+  /// The drift in parts per million; from -100,000 to 100,000.
   private(set) var drift: Int64 = 0
   /// The wall clock's error.
   var wallOffset = Duration.zero
@@ -22,7 +22,7 @@ struct Clock: Hashable, Sendable {
     guard local != .never else { return .never }
     let wait = local - self.local(at: now)
     guard wait > .zero else { return now }
-    // Rounded up by the drift's coarseness, so that the clock surely shows it then.
+    // The time is rounded up by the drift's coarseness, so that the clock surely shows it then.
     return now + Duration(nanoseconds: wait.nanoseconds - wait.nanoseconds / 1_000_000 * drift + 1_000)
   }
 

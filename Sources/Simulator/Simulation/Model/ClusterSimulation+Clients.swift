@@ -102,7 +102,7 @@ extension ClusterSimulation {
 }
 
 extension Intent {
-  /// The register that it writes, and the value.
+  /// The register that the intent writes, and the value.
   fileprivate var write: (register: ClusterSimulation.Register, value: Int)? {
     switch self {
     case .scale(ExampleStack.web, let count): return (.replicas, count)

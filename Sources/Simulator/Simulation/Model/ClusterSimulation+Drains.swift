@@ -162,7 +162,7 @@ extension ClusterSimulation {
 }
 
 extension DrainStatus.Obstacle {
-  /// Its data or its constraint keeps such a service on the node.
+  /// Whether the obstacle concerns a service that its data or its constraint keeps on the node.
   fileprivate var isOfVolumeUser: Bool {
     switch self {
     case .pinnedService(ExampleStack.store.description): true

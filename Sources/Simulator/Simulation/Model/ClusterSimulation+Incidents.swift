@@ -272,7 +272,7 @@ extension ClusterSimulation {
     return !indices.isEmpty
   }
 
-  /// Like `each`, and records the machines for `@last-killed`.
+  /// Works like `each`, and records the machines for `@last-killed`.
   private mutating func bringDown(_ indices: [Int], _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
     if !indices.isEmpty { lastKilled = indices }
     return each(indices, body)
@@ -426,7 +426,7 @@ extension ClusterSimulation {
 }
 
 extension Machine {
-  /// Whether its manager has halted, which ends the process.
+  /// Whether the machine's manager has halted, which ends the process.
   var hasHalted: Bool { process?.read { $0.haltReason != nil } == true }
 
   /// Whether the fault would change the disk or end the manager.

@@ -354,7 +354,7 @@ extension Manager {
 }
 
 extension Manager.Input {
-  /// Whether it may change what the manager knows of other nodes.
+  /// Whether the input may change what the manager knows of other nodes.
   fileprivate var bringsReport: Bool {
     guard case .received(_, _, let frames) = self else { return false }
     return frames.contains { PeerMessage.Kind(of: $0) == .report }

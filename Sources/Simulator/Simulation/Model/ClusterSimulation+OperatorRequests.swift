@@ -7,7 +7,7 @@ import Timing
 extension ClusterSimulation {
   /// Submits an operation; returns the requests' tokens, or none if no manager runs to take it.
   mutating func operate(_ operation: Operation, via target: Target?) -> [UInt64] {
-    // It ends containers, and no manager is asked.
+    // A deletion ends containers, and no manager is asked.
     if case .volume(.delete, _, _) = operation { excuse([.services], .destructiveFault) }
     let candidates = machines(target ?? .all).filter { machines[$0].process != nil }
     guard let index = candidates.first else { return [] }

@@ -16,7 +16,8 @@ extension ClusterSimulation {
     machines[index].snapshot = MachineSnapshot(databases: databases, manager: managerDiskSnapshot(of: index))
   }
 
-  /// By the disks: the managers that run may not know of the last upgrade or restore.
+  /// Whether the machine has the only copy, judged by the disks: the managers that run may not know of the
+  /// last upgrade or restore.
   func hasOnlyCopy(of name: String, _ index: Int) -> Bool {
     let line = machines[index].databases[name]?.line
     return machines.count { $0.databases[name]?.line == line } == 1

@@ -17,11 +17,11 @@ public struct ClusterSimulation: Sendable {
   public internal(set) var calls: [UInt64: Call] = [:]
   /// The first invariant violation.
   public private(set) var violation: Violation?
-  /// Read after every event; `violation == nil` would copy the violation.
+  /// This is read after every event; `violation == nil` would copy the violation.
   var isSound: Bool { if case .none = violation { true } else { false } }
   /// A hash of all events in order: equal in two runs of one seed.
   public private(set) var traceHash: UInt64 = 0
-  /// Events so far.
+  /// The number of events so far.
   public private(set) var events: UInt64 = 0
   /// The invariants to check; all if empty. Convergence is always checked.
   public var watched: [Invariant] = []
@@ -33,9 +33,9 @@ public struct ClusterSimulation: Sendable {
   var agentsAreCaches: Bool { !hasPurger && chance.below(2, .setting) == 0 }
   /// The number of run-to-completion tasks in the example stack.
   var jobs = 0
-  /// Whether it has a service with a local volume.
+  /// Whether the example stack has a service with a local volume.
   var hasStore = false
-  /// Nil without a cron job.
+  /// Whether the cron job skips a due time while it runs; nil without a cron job.
   var cronSkipsRunning: Bool?
   /// Whether the machines probe the outside.
   var probesOutside = false
@@ -66,7 +66,7 @@ public struct ClusterSimulation: Sendable {
   public var standsStillAt = Instant.never
   /// A readable record of events; nil unless requested.
   public var trace: Trace?
-  /// Recorded only for a comparison with real zones.
+  /// The availability is recorded only for a comparison with real zones.
   var availability: Availability?
 
   /// Whether the scenario was generated. If so, commits lost by an operator's recovery are excused; in a
@@ -78,17 +78,17 @@ public struct ClusterSimulation: Sendable {
   var addresses = AddressRule()
   var volumes = VolumeModel()
   @Indirect var sharing = SharingModel()
-  /// Nil unless the images declare a `VOLUME`.
+  /// The model of anonymous volumes, or nil unless the images declare a `VOLUME`.
   var anonymous: AnonymousVolumeModel?
-  /// See `AnonymousVolumeKind.disposable`.
+  /// Whether the anonymous volumes are disposable: see `AnonymousVolumeKind.disposable`.
   var hasDisposableVolumes = false
   var cron = CronRule()
   var statusRule = StatusRule()
-  /// Nil unless a stack has a certificate.
+  /// The issuer's model, or nil unless a stack has a certificate.
   var issuer: IssuerModel?
-  /// Nil without a job on events.
+  /// The job's model, or nil without a job on events.
   var eventJob: EventJobModel?
-  /// Nil unless the replicated service has commands around its updates.
+  /// The commands' model, or nil unless the replicated service has commands around its updates.
   var updateCommands: UpdateCommandModel?
   var groups = GroupModel()
   var latePorts: LatePortModel?
@@ -98,7 +98,7 @@ public struct ClusterSimulation: Sendable {
   private var nextToken: UInt64 = 1
 
   // MARK: Ground truth, independent of the managers' state
-  /// By database.
+  /// The acknowledged rows, by database.
   var acknowledgedRows = SmallMap<String, Acknowledged>()
   var losses = LossLedgers()
   var promotions: [String: [DataLine: UInt64]] = [:]
@@ -123,13 +123,13 @@ public struct ClusterSimulation: Sendable {
   var disturbedAt = Instant.origin
   /// Pages as their origin has them, by path.
   var editions: [String: UInt64] = [:]
-  /// In the order they were made.
+  /// The edits, in the order they were made.
   public internal(set) var edits: [Edit] = []
   /// The nodes that a client has asked to forget.
   var forgottenNodes: Set<String> = []
   /// The nodes that have drained themselves for a shutdown.
   var shutDownNodes: Set<String> = []
-  /// Nil unless an operator has recovered the cluster from one manager.
+  /// The recovery's ledger, or nil unless an operator has recovered the cluster from one manager.
   var recovery: RecoveryLedger?
   /// The end of `Excuse.unheardNode`.
   var dataNodesHeardFrom = Instant.origin
@@ -139,7 +139,8 @@ public struct ClusterSimulation: Sendable {
   var lastKilled: [Int] = []
   /// The highest identity that a manager ever had.
   var lastIdentity: UInt64
-  /// Keyed by the sequence number at which each began. Iterate only in key order, for determinism.
+  /// The flapping links, keyed by the sequence number at which each began. Iterate only in key order, for
+  /// determinism.
   var flapping: [UInt64: Flapping] = [:]
   /// The link qualities that `heal` restores.
   var usualQualities: [LinkQuality]
@@ -149,7 +150,7 @@ public struct ClusterSimulation: Sendable {
     public var path: String
     public var edition: UInt64
     public var token: UInt64
-    /// Nil for the purge of its address.
+    /// The way in which the edit is purged; nil for the purge of its address.
     var way: PurgeWay?
   }
 
@@ -184,7 +185,7 @@ public struct ClusterSimulation: Sendable {
     var write: (register: Register, value: Int)?
     /// The intent, kept for resending; nil for a read and for a purge at the zone endpoint.
     var intent: Intent?
-    /// Its author; nil for an admin.
+    /// The call's author; nil for an admin.
     var origin: String?
     /// The highest index that any manager had applied when it was first asked for; nil if it was asked again.
     var appliedBefore: Index?

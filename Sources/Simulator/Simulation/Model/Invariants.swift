@@ -12,7 +12,7 @@ struct Invariants: Sendable {
   private var levels = LevelRule()
   private(set) var replicas = ReplicaRule()
   private(set) var changes = ChangeLedger()
-  /// Nil unless the scenario has deployers.
+  /// The rule for teams, or nil unless the scenario has deployers.
   var teams: TeamRule?
   /// The entries that these rules have seen.
   private var written: Set<Position> = []
@@ -41,7 +41,7 @@ struct Invariants: Sendable {
 
   /// The first violation.
   var violation: Violation? { raft.violation }
-  /// Read after every step; `violation == nil` would copy the violation.
+  /// This is read after every step; `violation == nil` would copy the violation.
   var isSound: Bool { if case .none = raft.violation { true } else { false } }
 
   mutating func started(_ machine: Int, _ manager: Manager, from restored: Restored) {

@@ -7,18 +7,18 @@ import Raft
 /// Binding a machine to a name or passing it to a closure copies it. Code that runs often reads `machines[index].field`.
 public struct Machine: Sendable {
   @Indirect public private(set) var configuration: Manager.Configuration
-  /// Duplicated from the configuration, so that frequent reads do not copy the machine.
+  /// The ID is duplicated from the configuration, so that frequent reads do not copy the machine.
   private(set) var id: NodeID
   public let name: String
   public let zone: String
   let address: String
   /// The manager that this one replaces; nil for a founding manager.
   private(set) var predecessor: NodeID?
-  /// Nil while no manager runs.
+  /// The manager's process, or nil while no manager runs.
   var process: Process?
   /// The process generation. It rises with each start of the manager; events for an earlier one are dropped.
   var life = 0
-  /// Whether it has power.
+  /// Whether the machine has power.
   var isOn = true
   /// The whole machine stands still, and its events are postponed.
   var isFrozen = false
@@ -29,9 +29,9 @@ public struct Machine: Sendable {
   var mailbox: [Manager.Input] = []
   /// The manager's status after its last step; meaningless while none runs.
   var status = ManagerStatus()
-  /// The removed managers that its link rejects.
+  /// The removed managers that the machine's link rejects.
   var refused: [NodeID] = []
-  /// The observations that its drivers last reported.
+  /// The observations that the machine's drivers last reported.
   @Indirect var lastObservations = LastObservations()
   /// The manager's next wake-up, and the number of that event: events with an earlier number are obsolete.
   var wake = Instant.never
@@ -102,7 +102,7 @@ public struct Machine: Sendable {
     contained[name]?.update(body)
   }
 
-  /// Each of its caches gets a page.
+  /// Each of the machine's caches gets a page.
   mutating func fetch(_ path: String, version: UInt64) {
     cache.fetch(path, version: version)
     for name in contained.keys { contained[name]?.fetch(path, version: version) }
@@ -119,11 +119,11 @@ extension CacheModel {
 /// A manager that runs.
 struct Process: Sendable {
   @Indirect var manager: Manager
-  /// As the manager last told its drivers; they end with the process.
+  /// The settings, as the manager last told its drivers; they end with the process.
   @Indirect var drivers = DriverSettings()
   /// HAProxy ends it soon after the process has ended.
   @Indirect var hold = HoldModel()
-  /// It has heard that its machine shuts down.
+  /// Whether the process has heard that its machine shuts down.
   var isShuttingDown = false
 
   /// A part of the manager. Inlining this would copy the manager, and a method of `Machine` the machine.
@@ -137,7 +137,7 @@ struct ManagerStatus: Sendable {
   var isLeader = false
   var term: Term = 0
   var appliedIndex: Index = 0
-  /// By the manager's own clock.
+  /// The next deadline, by the manager's own clock.
   var nextDeadline = Instant.never
 }
 

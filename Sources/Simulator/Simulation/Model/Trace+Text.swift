@@ -3,7 +3,7 @@ import Manager
 import Timing
 
 extension Trace.Line {
-  /// As one line: the time in seconds, the machine, what happened.
+  /// The entry as one line: the time in seconds, the machine, what happened.
   public func text(names: [String]) -> String {
     let milliseconds = time.nanoseconds / 1_000_000
     let fraction = String(1_000 + milliseconds % 1_000).dropFirst()
@@ -14,7 +14,7 @@ extension Trace.Line {
 }
 
 extension Trace.Kind {
-  /// In words.
+  /// The event in words.
   public var text: String {
     switch self {
     case .started: "the manager starts"

@@ -2,11 +2,11 @@ import Cluster
 import Manager
 import Timing
 
-/// It ends with its manager's process.
+/// The driver ends with its manager's process.
 struct BackupDriver: Sendable {
   struct Run: Sendable {
     let work: BackupWork
-    /// By its machine's clock.
+    /// The start, by the machine's clock.
     let beganAt: Instant
     let endsAt: Instant
     /// A backup fails if its server restarts.
@@ -17,7 +17,7 @@ struct BackupDriver: Sendable {
   let life: Int
   var runs: [Run] = []
   var archives: [ArchiveWork] = []
-  /// The restore points that it has made.
+  /// The restore points that the run has made.
   var points: [VolumeStepReport] = []
 }
 

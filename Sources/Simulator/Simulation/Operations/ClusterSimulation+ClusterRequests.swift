@@ -21,7 +21,7 @@ extension ClusterSimulation {
     return chosen.id.cancellation.map { [submit($0, to: index)] } ?? []
   }
 
-  /// As `tercet cluster recover`, which can be repeated.
+  /// Acts as `tercet cluster recover`, which can be repeated.
   private mutating func recoverLostStack(via index: Int) -> [UInt64] {
     guard volumes.isActive, let state = newestState else { return [] }
     let stack = ExampleStack.lostStack(zones: dataZones)

@@ -61,7 +61,8 @@ extension ClusterSimulation {
       .map { "\($0.id.summary) is \($0.phase)" }
   }
 
-  /// Call it when all faults have ended. As with `checkDrainFinishes`, only a failure changes the simulation.
+  /// Call this when all faults have ended. As with `checkDrainFinishes`, only a failure changes the
+  /// simulation.
   mutating func checkOperationsEnd() {
     guard let state = newestState else { return }
     var waiting = waitingServices(in: state).map(\.name).filter { hasReasonToWait($0, in: state) }.map(
@@ -71,7 +72,7 @@ extension ClusterSimulation {
       waiting.append(ExampleStack.repair.description)
     }
     if !waiting.isEmpty { grant(.awaitsOperator, for: .operationsEnd) }
-    // Only an operator ends these.
+    // Only an operator ends these operations.
     let awaited = operations.running.filter {
       $0.kind != .stackHold && $0.kind != .drain
         && !([.rollout, .jobRun].contains($0.kind) && waiting.contains($0.subject))

@@ -9,7 +9,7 @@ extension ClusterSimulation {
     return [submit(.settings(.recovery(.confirmed)), to: index)]
   }
 
-  /// The models call it for every act that the live cluster, its visitors or its providers could notice.
+  /// The models call this for every act that the live cluster, its visitors or its providers could notice.
   mutating func noteOutsideEffect(_ effect: String) {
     if desk.isRehearsing { violate(.rehearsalIsSilent, "before its confirmation, the cluster \(effect)") }
   }

@@ -27,7 +27,7 @@ extension State {
     case .rollout, .jobRun, .switchover, .failover, .upgradeRollback, .recovery, .evacuation, .restoreBatch,
       .moveBatch, .volumeSharing:
       return []
-    // These have invariants of their own.
+    // These kinds have invariants of their own.
     case .parameterCheck, .stackHold, .ingressMove, .certificateOrder, .managerChange, .drain: return []
     }
   }

@@ -66,7 +66,8 @@ extension Team {
 extension TaskTemplate {
   fileprivate static let crashingMode = "crash"
 
-  /// Whether it is a team's version that exits at once. Unlike a bad image, it stays so after `restore all`.
+  /// Whether the template is a team's version that exits at once. Unlike a bad image, it stays so after
+  /// `restore all`.
   var isCrashingRelease: Bool { environment["MODE"] == Self.crashingMode }
 
   fileprivate mutating func set(_ name: String, to value: String) {
@@ -107,7 +108,7 @@ extension ClusterSimulation {
     return [submit(.deploy(stack), to: index, origin: origin)]
   }
 
-  /// As the operator API does it, after its barrier.
+  /// Pushes as the operator API does, after its barrier.
   private mutating func push(by team: Team, in state: State) {
     let policy = Policy(forOperator: team.deployer, team.grant, in: state)
     guard policy.refusal(ofPushing: ImageName(team.image)) == nil else {

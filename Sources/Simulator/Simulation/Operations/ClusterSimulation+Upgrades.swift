@@ -11,7 +11,8 @@ struct UpgradeModel: Sendable {
   var version = oldVersion
   var kept: [DatabaseModel] = []
   var hasConversion = false
-  /// At most one; an array because it is a model itself.
+  /// The converted data. The array has at most one element, and is an array because that element is a model
+  /// itself.
   var converted: [(upgrade: Index, data: DatabaseModel)] = []
 }
 

@@ -5,18 +5,18 @@ import Raft
 
 /// The operations that the log lists, and the work that the machines have done for them.
 struct OperationLedger: Sendable {
-  /// Only the models record these.
+  /// Only the models record these effects.
   enum Effect: Hashable, Sendable {
     /// The last step of the run or move with this token, on a database or a volume.
     case run(String, of: String)
     case maintenance(MaintenanceStep, of: String)
     /// A server was stopped or copied for this restart or reinitialization.
     case request(Index, on: String)
-    /// Since the last switchover or failover began.
+    /// A promotion since the last switchover or failover began.
     case promotion(of: String, on: String)
   }
 
-  /// In the newest state.
+  /// The running operations, in the newest state.
   var running: [ClusterOperation] = []
   /// The effects that each of them needs for a success.
   var promises: [ClusterOperation.ID: [Effect]] = [:]
@@ -50,10 +50,10 @@ struct OperationLedger: Sendable {
 // MARK: Reading the log
 
 extension ClusterSimulation {
-  /// Those that have succeeded, and had their effect.
+  /// The operations that have succeeded, and had their effect.
   var completedOperations: [ClusterOperation.Kind: Int] { operations.completed }
 
-  /// Call it when a manager has applied entries that none had applied before.
+  /// Call this when a manager has applied entries that none had applied before.
   mutating func noteOperations(in state: State) {
     let before = operations.running
     let running = state.operations

@@ -15,9 +15,9 @@ struct OperatorDesk: Sendable {
   /// The stacks as they were last edited, which the log may not have yet.
   var files: [String: Stack] = [:]
   var commands: [Command] = []
-  /// Whether it has asked to hold the example stack.
+  /// Whether the operator has asked to hold the example stack.
   var hasHeld = false
-  /// It has begun a recovery, and has not asked to confirm it.
+  /// Whether the operator has begun a recovery, and has not asked to confirm it.
   var isRehearsing = false
   /// The lost cluster's data that a machine still has.
   var soleCopies: SoleCopies?

@@ -5,7 +5,7 @@ import Raft
 /// writes, machines return from snapshots. Then the faults end, and the cluster must recover.
 package struct RaftSimulation: Sendable {
   private enum Event: Sendable {
-    /// With the number of the receiver's reverts when it was sent: a revert ends its connections.
+    /// A message, with the number of the receiver's reverts when it was sent: a revert ends its connections.
     case deliver(Message, reverts: Int)
     case sync(NodeID)
     case snapshot(NodeID, life: UInt64, Index, [UInt8])

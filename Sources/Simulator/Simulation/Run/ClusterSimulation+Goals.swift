@@ -102,7 +102,8 @@ extension ClusterSimulation {
     }
   }
 
-  /// Both in the log and in fact: the leader takes a while to drop a secondary that cannot follow.
+  /// Whether the database is replicated both in the log and in fact: the leader takes a while to drop a
+  /// secondary that cannot follow.
   private func isReplicated(_ database: Database) -> Bool {
     let removed = removedManagers
     let zones = database.specification.zones.count { zone in

@@ -4,7 +4,7 @@ import Timing
 /// Why the scheduler's replacement has to wait for its end.
 public enum SchedulerKind: String, Hashable, Sendable, CaseIterable {
   case noPort = "no-port"
-  /// It listens on a port, and its file says `order: stop-first`.
+  /// The scheduler listens on a port, and its file says `order: stop-first`.
   case stopFirst = "stop-first"
 }
 
@@ -15,7 +15,7 @@ extension ExampleStack {
   static let scheduler = ServiceName(stack: backgroundStackName, service: "scheduler")
   static let large = ServiceName(stack: backgroundStackName, service: "large")
   static let neighbour = ServiceName(stack: backgroundStackName, service: "neighbour")
-  /// Of each node's cgroup. It has room for one task of `large` and one of `neighbour`.
+  /// The memory limit of each node's cgroup. It has room for one task of `large` and one of `neighbour`.
   static let memoryLimitBytes: Int64 = 1 << 30
   /// The scheduler runs on no node with this label.
   private static let exclusion = Setting("scheduler", "no")
@@ -30,7 +30,7 @@ extension ExampleStack {
     state.nodes.values.filter { $0.labels.contains(exclusion) }.map(\.name)
   }
 
-  /// Nil if the settings ask for none of its services.
+  /// The background stack, or nil if the settings ask for none of its services.
   static func backgroundStack(for settings: [Scenario.ScenarioSetting]) -> Stack? {
     var template = TaskTemplate(image: "background:1")
     template.healthcheck = Healthcheck(

@@ -41,7 +41,7 @@ public struct RegisterHistory: Sendable {
   /// A search state: the operations linearized so far, and the register's value after them.
   private struct Place: Hashable {
     var done: [UInt64]
-    /// All operations before it are done.
+    /// All operations before this index are done.
     var first: Int
     var value: Int
 

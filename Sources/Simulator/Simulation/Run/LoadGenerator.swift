@@ -110,7 +110,7 @@ struct LoadGenerator: Sendable {
   private func repeatOne(_ simulation: inout ClusterSimulation, at index: Int) {
     guard chance.below(16, .client, 4 << 32, drawn) == 0, !tokens.isEmpty else { return }
     let token = tokens[Int(chance.below(UInt64(tokens.count), .client, 5 << 32, drawn))]
-    // Only these are safe to repeat: a repeated drain could arrive after the node was activated.
+    // Only these writes are safe to repeat: a repeated drain could arrive after the node was activated.
     guard let call = simulation.calls[token], call.write?.register == .replicas else { return }
     // A manager's own refusal is not in the log. The repetition would be a new request.
     if case .applied(let applied)? = call.answer, applied.outcome.isRefused,

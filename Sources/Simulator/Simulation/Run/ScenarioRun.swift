@@ -104,10 +104,10 @@ public struct ScenarioRun: Sendable {
     public var counters: Counters
     /// How often each kind of fault was injected.
     public var faults: [String: Int]
-    /// Simulated.
+    /// The simulated time.
     public var time: Duration
     public var events: UInt64
-    /// Equal for equal runs.
+    /// The hash is equal for equal runs.
     public var traceHash: UInt64
     public var coverage: Coverage
   }
@@ -122,7 +122,8 @@ public struct ScenarioRun: Sendable {
       traceHash: simulation.traceHash, coverage: recorder.coverage(of: simulation))
   }
 
-  /// Runs it with a probe that writes to the database. The probe's rows count as `rows`, so there is no verdict.
+  /// Runs the scenario with a probe that writes to the database. The probe's rows count as `rows`, so there
+  /// is no verdict.
   package mutating func measure() -> Availability {
     isMeasured = true
     // A lab run does not wait out a drawn scenario's quiet period, and ordinary runs compare the managers' states.

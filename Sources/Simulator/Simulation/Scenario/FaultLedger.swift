@@ -176,7 +176,7 @@ public struct FaultLedger: Sendable {
       Lasting(fault: fault, target: target, other: other, machines: machines(of: target), place: place))
   }
 
-  /// Nil ends all but links.
+  /// Ends the faults; nil ends all but those of links.
   private mutating func end(_ faults: [Fault]?, of target: Target) {
     let target = resolved(target)
     let restored = machines(of: target)

@@ -1,5 +1,5 @@
 extension Incident {
-  /// False for requests and for incidents that end a fault.
+  /// Whether the incident is a fault. False for requests and for incidents that end a fault.
   public var isFault: Bool {
     switch self {
     case .healLink, .heal, .start, .resume, .thaw, .snapshot, .recover, .restore, .operate: false
@@ -15,7 +15,7 @@ extension Incident {
 
   var isRequest: Bool { if case .operate = self { true } else { false } }
 
-  /// The machines on which it breaks off work: that of a manager, a link, an engine or a server.
+  /// The machines on which the incident breaks off work: that of a manager, a link, an engine or a server.
   var disrupted: [Target] {
     switch self {
     case .cut, .isolate, .kill, .stop, .pause, .freeze, .reboot, .powerOff, .revert, .disk(_, .stall),
@@ -25,7 +25,7 @@ extension Incident {
     }
   }
 
-  /// The machines that it acts on; for a link, those at each end.
+  /// The machines that the incident acts on; for a link, those at each end.
   var victims: [Target] {
     switch self {
     case .cut(let from, let to, _), .link(let from, let to, _, _), .clog(let from, let to, _, _),

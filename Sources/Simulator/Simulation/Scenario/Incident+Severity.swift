@@ -1,13 +1,13 @@
 extension Incident {
   /// The harm that an incident may do, according to `HarmRule`.
   enum Severity: Equatable {
-    /// It excuses nothing, however long it lasts.
+    /// The incident excuses nothing, however long it lasts.
     case harmless
-    /// It excuses nothing if it ends a second before the tolerance.
+    /// The incident excuses nothing if it ends a second before the tolerance.
     case passing
-    /// It may last for any time, and puts the rule in force like a passing fault.
+    /// The incident may last for any time, and puts the rule in force like a passing fault.
     case slowness
-    /// It ends processes or changes data by itself.
+    /// The incident ends processes or changes data by itself.
     case destructive([HarmRule.Subject])
   }
 

@@ -11,7 +11,7 @@ public enum Incident: Hashable, Sendable {
   /// `heal a<->b`, `heal a`, `heal all`: ends cuts, clogs, flapping and bad qualities of the links.
   case healLink(Target, Target)
   case heal(Target)
-  /// `link a->b delay 20ms~5ms loss 2%`
+  /// Sets a link's quality, as in `link a->b delay 20ms~5ms loss 2%`.
   case link(Target, Target, Direction, LinkQuality)
   /// `clog a->b 3s`: messages wait for so long, then come all at once, in their order.
   case clog(Target, Target, Direction, Duration)
@@ -25,7 +25,7 @@ public enum Incident: Hashable, Sendable {
   case kill(Target)
   /// `stop m1`: SIGTERM of the manager.
   case stop(Target)
-  /// `start m1`
+  /// `start m1`: starts the manager.
   case start(Target)
   /// `pause m1`, `resume m1`: the manager's process is frozen; its inputs are queued.
   case pause(Target)
@@ -97,7 +97,8 @@ public enum Incident: Hashable, Sendable {
   case restore(Target)
 
   // MARK: Operators
-  /// Sent to the given machine, or to any running one if nil. The answer is part of the history.
+  /// An operator's request, sent to the given machine, or to any running one if nil. The answer is part of
+  /// the history.
   case operate(Operation, via: Target?)
 }
 
@@ -119,7 +120,7 @@ public enum Program: String, Hashable, Sendable, CaseIterable {
 public enum RevertScope: String, Hashable, Sendable, CaseIterable {
   /// The databases' directories alone.
   case database
-  /// Those and the manager's data directory.
+  /// The databases' directories and the manager's data directory.
   case machine
 }
 
@@ -132,7 +133,7 @@ public enum DiskFault: String, Hashable, Sendable, CaseIterable {
   case stall
   /// One write in a hundred takes 0.7 s: longer than a leader may wait for its disk.
   case slow
-  /// Ends both, and a latency: pending writes complete in order.
+  /// Ends a stall, slowness and a latency: pending writes complete in order.
   case release
   /// The next write fails for lack of room.
   case fill
@@ -159,13 +160,13 @@ public enum EngineFault: Hashable, Sendable {
   case halfDone
   /// Each action's end is reported twice.
   case answersTwice
-  /// Its disk is full: pulls and launches are refused.
+  /// The engine's disk is full: pulls and launches are refused.
   case full
   /// `docker container prune` removes the containers that have exited.
   case prune
-  /// The registry refuses its pulls.
+  /// The registry refuses the engine's pulls.
   case noLogin
-  /// Its pulls neither end nor fail.
+  /// The engine's pulls neither end nor fail.
   case stalledPulls
   /// Ends all faults but `down`.
   case healthy
@@ -173,7 +174,7 @@ public enum EngineFault: Hashable, Sendable {
 
 public enum ContainerFault: String, Hashable, Sendable, CaseIterable {
   case crash
-  /// Its health check fails from now on. It answers nothing, and ignores the stop signal.
+  /// The container's health check fails from now on. It answers nothing, and ignores the stop signal.
   case hang
   case outOfMemory = "oom"
   /// A task of `web` hangs, and the other working ones wait until its container ends.
@@ -186,22 +187,24 @@ public enum ContainerFault: String, Hashable, Sendable, CaseIterable {
 
 public enum ImageNature: String, Hashable, Sendable, CaseIterable {
   case healthy
-  /// Ends at once with code 1.
+  /// The container ends at once with code 1.
   case broken
-  /// Its health check never passes.
+  /// The image's health check never passes.
   case neverHealthy = "never-healthy"
-  /// Its health check passes after 8 s only.
+  /// The image's health check passes after 8 s only.
   case slow
-  /// It passes its health check, and listens on 127.0.0.1 only.
+  /// The image passes its health check, and listens on 127.0.0.1 only.
   case loopback
-  /// No registry has it.
+  /// No registry has the image.
   case missing
-  /// It passes an early check within a second, and Docker's own check after 12 s.
+  /// The image passes an early check within a second, and Docker's own check after 12 s.
   case lateCheck = "late-check"
-  /// It passes an early check within a second, and fails all checks after 3 s. Docker calls it unhealthy after 20 s.
+  /// The image passes an early check within a second, and fails all checks after 3 s. Docker calls it
+  /// unhealthy after 20 s.
   case falseStart = "false-start"
 
-  /// Whether it is ready before Docker's first check. The model gives the other natures no early checks.
+  /// Whether the image is ready before Docker's first check. The model gives the other natures no early
+  /// checks.
   var passesEarly: Bool { self == .lateCheck || self == .falseStart }
 
   /// The nature with the same verdict of Docker's own check that passes an early check first; itself if there is none.
@@ -223,9 +226,9 @@ public enum ServerFault: String, Hashable, Sendable, CaseIterable {
   case hang
   /// Ends freeze and hang.
   case thaw
-  /// It serves, but is too busy to answer its manager.
+  /// The server serves, but is too busy to answer its manager.
   case overload
-  /// Its disk is full: it crashes, and nothing but a stop works.
+  /// The server's disk is full: it crashes, and nothing but a stop works.
   case fill
   /// `ALTER SYSTEM` changes a setting that the manager owns.
   case override
@@ -237,9 +240,9 @@ public enum ServerFault: String, Hashable, Sendable, CaseIterable {
   case corruptPage = "corrupt-page"
   /// A promotion fails; every other action works.
   case unpromotable
-  /// As a standby it receives and flushes WAL, and replays none.
+  /// As a standby the server receives and flushes WAL, and replays none.
   case stallReplay = "stall-replay"
-  /// It runs on, but its driver cannot observe it, so its node reports no server.
+  /// The server runs on, but its driver cannot observe it, so its node reports no server.
   case unobserved
   /// Actions take 3 s longer, and flushes half a second.
   case slow
@@ -251,10 +254,10 @@ public enum ServerFault: String, Hashable, Sendable, CaseIterable {
 }
 
 public enum CacheFault: String, Hashable, Sendable, CaseIterable {
-  /// Its control port does not answer, while it goes on serving pages.
+  /// The cache's control port does not answer, while it goes on serving pages.
   case unreachable
   case reachable
-  /// It ends and comes back empty.
+  /// The cache ends and comes back empty.
   case restart
   /// Each action takes 3 s longer.
   case slow
@@ -267,7 +270,7 @@ public enum CacheFault: String, Hashable, Sendable, CaseIterable {
 }
 
 public enum BalancerFault: String, Hashable, Sendable, CaseIterable {
-  /// It has exited, and will restart from its configuration file.
+  /// The load balancer has exited, and will restart from its configuration file.
   case down
   case up
   /// Each change takes 3 s longer.
@@ -305,7 +308,7 @@ public enum RepositoryFault: String, Hashable, Sendable, CaseIterable {
 public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {
   case restart, reinit, pause, resume, promote
   case cancelReinit = "cancel-reinit"
-  /// From Postgres 15 to 18.
+  /// An upgrade from Postgres 15 to 18.
   case upgrade
   case checkUpgrade = "check-upgrade"
   case cancelUpgrade = "cancel-upgrade"
@@ -315,11 +318,11 @@ public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {
   case protect
   case backup, drill
   case cancelBackup = "cancel-backup"
-  /// In place, to the end of the archive.
+  /// A restore in place, to the end of the archive.
   case restore
-  /// In place, to three seconds ago.
+  /// A restore in place, to three seconds ago.
   case restoreToTime = "restore-to-time"
-  /// Into the new database `NAME-restored`.
+  /// A restore into the new database `NAME-restored`.
   case restoreBeside = "restore-beside"
   case removeRestored = "remove-restored"
   /// Deploys the stack `staging`, and replaces the data of its database with a copy.
@@ -393,7 +396,7 @@ public enum Operation: Hashable, Sendable {
   /// `purge /news by header`: an edit whose page only this way of purging removes.
   case purgeBy(PurgeWay, path: String)
   case drain(Target)
-  /// `drain a move-volumes`
+  /// A drain that moves volumes: `drain a move-volumes`.
   case evacuate(Target)
   case activate(Target)
   case forget(Target)
@@ -403,17 +406,17 @@ public enum Operation: Hashable, Sendable {
   case release
   /// `volume move app on m2`; without a name, of the store.
   case volume(VolumeOperation, of: String? = nil, on: Target? = nil)
-  /// `stack deploy app(data)`
+  /// An operation on a stack, such as `stack deploy app(data)`.
   case stack(StackOperation)
-  /// `shared attach`
+  /// A request about shared volumes, such as `shared attach`.
   case shared(SharingRequest)
-  /// `network enable`, `network join`
+  /// A request about the cluster network: `network enable` or `network join`.
   case network(NetworkRequest)
-  /// `route split`
+  /// A request about routes, such as `route split`.
   case route(RouteRequest)
-  /// `admin red publish`, `deployer red release pauses`
+  /// A team's request, such as `admin red publish` or `deployer red release pauses`.
   case team(TeamRequest)
-  /// `exports enable`
+  /// A request about exports, such as `exports enable`.
   case exports(ExportRequest)
   /// `replace m1`: sets up a manager with a new disk and identity on the machine, and asks another machine to
   /// admit it in place of the old one.
@@ -429,7 +432,7 @@ public struct LinkQuality: Hashable, Sendable {
   /// Every message takes this long and up to `jitter` longer.
   public var delay: Duration
   public var jitter: Duration
-  /// Out of a million messages.
+  /// The number of lost messages out of a million.
   public var lost: UInt64
   public var duplicated: UInt64
   /// So many of a million messages take up to ten times as long and are overtaken by others.

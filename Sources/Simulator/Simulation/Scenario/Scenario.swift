@@ -18,7 +18,7 @@ public struct Scenario: Hashable, Sendable {
   /// `misses allowed`: a step that has nothing to act on, or whose condition times out, is skipped instead of
   /// failing the run. Meant for drawn and shrunk scenarios.
   public var allowsMisses = false
-  /// In execution order: the times of `at` never decrease.
+  /// The steps, in execution order: the times of `at` never decrease.
   public var steps: [Step]
   /// The invariants that the run checks; empty means all.
   public var always: [Invariant]
@@ -67,7 +67,7 @@ extension Scenario {
     case settled
   }
 
-  /// `link a<->b delay 2ms~1ms loss 0.1%`
+  /// A link's quality, such as `link a<->b delay 2ms~1ms loss 0.1%`.
   public struct LinkRule: Hashable, Sendable {
     public var from: Target
     public var to: Target
@@ -82,7 +82,7 @@ extension Scenario {
     }
   }
 
-  /// `set rebalance-after 10s`
+  /// A setting, such as `set rebalance-after 10s`.
   public enum ScenarioSetting: Hashable, Sendable {
     case rebalanceAfter(Duration)
     case transferAfter(Duration)
@@ -158,7 +158,7 @@ extension Scenario {
     case purger
   }
 
-  /// `load clients 4 rate 20/s mix insert:60 scale:20 purge:20 until 90s`
+  /// The clients' load, such as `load clients 4 rate 20/s mix insert:60 scale:20 purge:20 until 90s`.
   public struct Load: Hashable, Sendable {
     public enum Kind: String, Hashable, Sendable, CaseIterable {
       case insert, purge, scale, deploy, promote, drain, forget, read
@@ -166,7 +166,7 @@ extension Scenario {
 
     public struct Share: Hashable, Sendable {
       public var kind: Kind
-      /// Relative to the sum of all; at least 1.
+      /// The weight, relative to the sum of all; at least 1.
       public var weight: UInt64
 
       public init(kind: Kind, weight: UInt64) {
@@ -176,7 +176,7 @@ extension Scenario {
     }
 
     public var clients = 0
-    /// Of all clients together; 0 to 10,000.
+    /// The rate of all clients together; 0 to 10,000.
     public var requestsPerSecond = 0
     public var mix: [Share] = []
     public var until = Duration.zero
@@ -223,7 +223,7 @@ extension Scenario {
     case mode(database: String, ModeName)
     /// `served=b`: a visitor who arrives at one of these machines is served.
     case served(Target)
-    /// `leader=m3`, `leader=none`
+    /// A condition on the leader: `leader=m3` or `leader=none`.
     case leader(Target?)
     /// `problem=database_copy_behind`: the status has a problem with this code.
     case problem(ProblemCode)
@@ -252,7 +252,7 @@ extension Scenario {
     }
   }
 
-  /// `elections>=2`
+  /// A bound, such as `elections>=2`.
   public struct Bound: Hashable, Sendable {
     public enum Relation: String, Hashable, Sendable, CaseIterable {
       case atLeast = ">="
@@ -285,7 +285,7 @@ extension Scenario {
     case applied(Target)
     /// The largest number of pending disk writes at any of the machines' managers.
     case unsynced(Target)
-    /// The same, counting only writes that hold a vote.
+    /// The largest number of pending disk writes that hold a vote, at any of the machines' managers.
     case unsyncedVotes(Target)
     /// The largest number of unflushed WAL records on any of the machines.
     case unflushed(Target)
@@ -376,7 +376,7 @@ extension Scenario {
       case droppedStores = "dropped-stores"
       /// Containers of services that were removed while they answered requests.
       case stops
-      /// Those of them that ran when the scenario began.
+      /// The containers among `stops` that ran when the scenario began.
       case originalStops = "original-stops"
       /// Images that a node copied from another, and tasks that failed for their image.
       case imageCopies = "image-copies"
@@ -395,7 +395,8 @@ extension Scenario {
 
   /// `eventually within 20s after heal all-applied one-primary`; all goals are written `everything`.
   public struct Eventually: Hashable, Sendable {
-    /// Counted from the last step or the end of the load, whichever is later, when all faults have been ended.
+    /// The time limit, counted from the last step or the end of the load, whichever is later, when all faults
+    /// have been ended.
     public var within: Duration
     public var goals: [Goal]
 

@@ -1,8 +1,8 @@
 /// When the store's volume gets `x-shared`.
 public enum SharingStart: String, Hashable, Sendable, CaseIterable {
-  /// With the first deploy.
+  /// Sharing starts with the first deploy.
   case fromStart = "from-start"
-  /// With `shared share`.
+  /// Sharing starts with `shared share`.
   case later
 }
 
@@ -23,7 +23,7 @@ public enum SharingRequest: String, Hashable, Sendable, CaseIterable {
 public enum MountFault: String, Hashable, Sendable, CaseIterable {
   /// The processes of the machine's mounts end.
   case crash
-  /// They stand still, and so does every container that uses them.
+  /// The mounts stand still, and so does every container that uses them.
   case hang
   /// The machine lacks the program, so no mount starts.
   case missing

@@ -130,7 +130,7 @@ public struct Shrinking {
 }
 
 extension Scenario {
-  /// Whether it is valid as a scenario file and parses back unchanged.
+  /// Whether the scenario is valid as a scenario file and parses back unchanged.
   fileprivate var isWritable: Bool { (try? Scenario(parsing: text, file: name)) == self }
 
   fileprivate mutating func removeIncidents(at places: ArraySlice<FaultLedger.Place>) {
@@ -202,6 +202,6 @@ extension Incident {
 }
 
 extension Duration {
-  /// In whole seconds, if it is longer than one.
+  /// The duration in whole seconds, if it is longer than one.
   fileprivate var plain: Duration { self > .seconds(1) ? rounded(to: .seconds(1)) : self }
 }

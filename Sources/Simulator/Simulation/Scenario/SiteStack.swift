@@ -7,10 +7,10 @@ public struct SiteStack: Hashable, Sendable {
     case blog, wiki
   }
 
-  /// The data zones of its database.
+  /// The data zones of the stack's database.
   public enum Zones: String, Hashable, Sendable, CaseIterable {
     case both = "both-zones"
-    /// Both, with the first primary in the second.
+    /// Both zones, with the first primary in the second.
     case reversed
     case firstZone = "first-zone"
     case secondZone = "second-zone"

@@ -12,7 +12,7 @@ public struct VolumeLayout: Hashable, Sendable {
     var isJob = false
     var replicas = 1
     var startsFirst = false
-    /// It mounts `boundFile`.
+    /// Whether the member mounts `boundFile`.
     var bindsFile = false
     /// The zone that a constraint confines it to.
     var zone: String?
@@ -23,10 +23,10 @@ public struct VolumeLayout: Hashable, Sendable {
   var members: [Member] = []
   /// The volumes with `x-backup`.
   var backedUp: [String] = []
-  /// Those that also await the restore of another cluster's backup, as in `tercet cluster recover`.
+  /// The volumes that also await the restore of another cluster's backup, as in `tercet cluster recover`.
   var imported: [String] = []
 
-  /// Sorted.
+  /// The members' volumes, sorted.
   var volumes: [String] { Set(members.flatMap(\.uses).map(\.volume)).sorted() }
 
   var hasReplicas: Bool { members.contains { $0.replicas > 1 } }
@@ -68,15 +68,15 @@ public enum VolumeOperation: String, Hashable, Sendable, CaseIterable {
   case release
   /// Deploys `x-backup` with `stop`.
   case protect
-  /// The same with `database`, which gets `backup:`.
+  /// Deploys `x-backup` with `stop` and `database`, which gets `backup:`.
   case protectJointly = "protect-jointly"
   case backup, drill, restore
   case cancelBackup = "cancel-backup"
-  /// Into a directory beside the volume.
+  /// Restores into a directory beside the volume.
   case restoreBeside = "restore-beside"
-  /// In place, together with its database.
+  /// Restores the volume in place, together with its database.
   case restoreJointly = "restore-jointly"
-  /// `tercet release --restore`.
+  /// Acts as `tercet release --restore`.
   case restoreElsewhere = "restore-elsewhere"
   case accept
   /// Ends the volume's containers and deletes it, behind Tercet's back.

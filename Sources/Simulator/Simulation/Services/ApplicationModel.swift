@@ -11,14 +11,14 @@ struct Hang: Sendable {
   }
 
   let since: Instant
-  /// It only waits for another task's lock, and works again once that is free.
+  /// Whether the task only waits for another task's lock, and works again once that is free.
   var isWaiting = false
   var lock: Lock?
-  /// Its requests never end, and it ignores the stop signal.
+  /// Whether the task's requests never end, and it ignores the stop signal.
   var isStuck = true
-  /// Since when a driver has seen it unhealthy.
+  /// Since when a driver has seen the task unhealthy.
   var watchedSince: Instant?
-  /// The end of its grace period, once it has been signalled.
+  /// The end of the task's grace period, once it has been signalled.
   var killedAt: Instant?
 }
 
@@ -32,20 +32,21 @@ struct ApplicationModel: Sendable {
   /// When its check last began to pass.
   var healthyAt: Instant?
   var wasHealthy: Bool { healthyAt != nil }
-  /// The result of its first check, which a slow start delays.
+  /// The result of the application's first check, which a slow start delays.
   var firstHealth: ContainerObservation.Health?
-  /// From when it passes an early check; nil if it gets none.
+  /// From when the application passes an early check; nil if it gets none.
   var passesEarlyFrom: Instant?
   var passedEarlyAt: Instant?
-  /// It passed early during its own revision's update, which has to wait for Docker's verdict.
+  /// Whether the application passed early during its own revision's update, which has to wait for Docker's
+  /// verdict.
   var holdsUpdate = false
-  /// The time in which its queue is not empty.
+  /// The time in which the application's queue is not empty.
   var busy: Range<Instant>?
-  /// It is unhealthy only because of its queue.
+  /// Whether the application is unhealthy only because of its queue.
   var isOverloaded = false
-  /// Nil unless it has worked, and now makes no progress.
+  /// The hang, or nil unless the application has worked, and now makes no progress.
   var hang: Hang?
-  /// The limit of its last drain.
+  /// The limit of the application's last drain.
   var drainEnd: Instant?
 
   init(_ launch: TaskLaunch) {
@@ -61,7 +62,7 @@ struct ApplicationModel: Sendable {
     busy = (busy?.lowerBound ?? now)..<(now + backlog(at: now) + work)
   }
 
-  /// Returns its health if the queue has changed that.
+  /// Returns the application's health if the queue has changed that.
   mutating func check(at now: Instant) -> ContainerObservation.Health? {
     if backlog(at: now) == .zero { busy = nil }
     let fails = if let busy, let unhealthyAfter { now - busy.lowerBound >= unhealthyAfter } else { false }

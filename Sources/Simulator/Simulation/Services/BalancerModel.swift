@@ -9,13 +9,13 @@ public struct BalancerModel: Sendable {
   static let slowness = Duration.seconds(3)
   var isFailing = false
   var isHalfDone = false
-  /// The configuration that it starts with.
+  /// The configuration that the load balancer starts with.
   @Indirect private var file = Balancing()
   /// The configuration in force.
   public private(set) var balancing = Balancing()
   /// The servers of `balancing` that lead to a task, sorted.
   private(set) var servers: [Server] = []
-  /// See `BalancerObservation.addresses`.
+  /// The tasks' addresses: see `BalancerObservation.addresses`.
   private(set) var addresses = SortedMap<TaskID, String>()
 
   /// The number of the current worker.
@@ -26,11 +26,11 @@ public struct BalancerModel: Sendable {
 
   struct Server: Sendable {
     let id: TaskServer
-    /// When it was added.
+    /// When the server was added.
     let since: Instant
 
     var task: TaskID { id.task }
-    /// It belongs to a route of the cluster network, not to a frontend.
+    /// Whether the server belongs to a route of the cluster network, not to a frontend.
     var isRouted: Bool { id.published == 0 }
   }
 
@@ -61,7 +61,7 @@ public struct BalancerModel: Sendable {
     stuckRequests = []
   }
 
-  /// It starts with its machine, unless something keeps it from starting.
+  /// The load balancer starts with its machine, unless something keeps it from starting.
   mutating func gainPower(at now: Instant) {
     if !isDown { change(to: file, at: now) }
   }
@@ -98,7 +98,7 @@ public struct BalancerModel: Sendable {
     balancing.routing.map { max($0.tolerance.duration, .milliseconds(1_100)) }
   }
 
-  /// Whether it passes requests to another node's load balancer.
+  /// Whether the load balancer passes requests to another node's load balancer.
   func forwards(to node: String) -> Bool {
     balancing.routing?.peers.contains { $0.name == node } == true
       || balancing.frontends.contains { $0.elsewhere.contains { $0.name == node } }

@@ -4,12 +4,13 @@ import Raft
 /// Varnish on one machine: its cached pages and the purges it has received.
 public struct CacheModel: Sendable {
   public var isReachable = true
-  /// False behind a purger whose VCL has no rule for a flush. It then removes only the pages that purges name.
+  /// Whether the cache can be flushed. False behind a purger whose VCL has no rule for a flush. It then
+  /// removes only the pages that purges name.
   var canFlush = true
   var isSlow = false
   var isHalfDone = false
   var answersTwice = false
-  /// Changes when the memory is lost.
+  /// A number that changes when the memory is lost.
   private(set) var instance = 1
   /// Pages that are held, in the version fetched last. Looked up, never iterated.
   private var pages: [String: UInt64] = [:]
@@ -83,7 +84,7 @@ public struct CacheModel: Sendable {
     }
   }
 
-  /// Nil for a purge of all pages.
+  /// The purged page, or nil for a purge of all pages.
   static func page(of purge: Purge) -> String? {
     switch purge {
     case .address(_, let path): path

@@ -45,9 +45,9 @@ struct AnonymousVolumeModel: Sendable {
     var knownFrom: Index?
   }
 
-  /// By machine, as its driver lists them.
+  /// The anonymous volumes by machine, as its driver lists them.
   var ledgers = SmallMap<Int, [AnonymousVolume]>()
-  /// By the volume's name.
+  /// The truth about each volume, by the volume's name.
   var truths = SortedMap<String, Truth>()
   var writers = SortedMap<Slot, Writer>()
   /// The last of `writers` that the log must know of.
@@ -128,7 +128,7 @@ extension ClusterSimulation {
     anonymous?.truths[name] = nil
   }
 
-  /// Comes before the observation of the containers.
+  /// This comes before the observation of the containers.
   mutating func observeAnonymousVolumes(on index: Int) {
     guard let before = anonymous?.volumes(on: index), !machines[index].containers.isDown else { return }
     for volume in before where !volume.isKept && !machines[index].containers.has(volume.task) {

@@ -29,7 +29,7 @@ struct IssuerModel: Sendable {
   var lastSerial = 0
   /// The start of each order that reached the issuer.
   var placed: [UInt64: Instant] = [:]
-  /// For each certificate, those since its last success.
+  /// For each certificate, the orders since its last success.
   var unsuccessful: [String: [Instant]] = [:]
   var daemons: [Int: Daemon] = [:]
   /// The serial in the log, and for each task the one that was there when the task was first seen.
@@ -205,7 +205,7 @@ extension ClusterSimulation {
     issuer = model
   }
 
-  /// For a task whose secrets are a certificate's chain and key.
+  /// Checks the certificate, for a task whose secrets are a certificate's chain and key.
   mutating func checkCertificate(of launch: TaskLaunch) {
     let serials = launch.secrets.compactMap { file in file.content.text.flatMap { Int($0) } }
     let least = issuer?.committedAtPlacement[launch.task.id] ?? 0

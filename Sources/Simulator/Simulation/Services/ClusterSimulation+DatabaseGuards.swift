@@ -86,7 +86,8 @@ extension ClusterSimulation {
     }
   }
 
-  /// Nil while the server may answer clients. The tolerance that counts is the one in force since it was replaced.
+  /// Why the fence is late, or nil while the server may answer clients. The tolerance that counts is the one
+  /// in force since it was replaced.
   private func fenceLateness(of database: String, _ model: DatabaseModel) -> String? {
     guard let promotedAt = lastPromotions[database], promotedAt > model.entitledAt else { return nil }
     let tolerance = tolerances.longest(since: model.entitledAt)

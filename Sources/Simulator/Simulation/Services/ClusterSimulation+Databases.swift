@@ -311,7 +311,7 @@ extension ClusterSimulation {
 }
 
 extension DatabaseAction.Step {
-  /// Whether it sets the synchronous standby, and proves that commits wait for it.
+  /// Whether the step sets the synchronous standby, and proves that commits wait for it.
   var setsStandby: Bool {
     switch self {
     case .startPrimary, .synchronize: true

@@ -13,7 +13,7 @@ struct EventJobModel: Sendable {
   fileprivate var damagedAt: Instant?
   /// The holder that the last task to succeed was told of, as a DNS record would keep it.
   private var record: String?
-  /// Looked up only.
+  /// The map is looked up only.
   fileprivate var started: [TaskID: (at: Instant, holder: String?)] = [:]
 
   /// The last revision of `web` that was seen to be rejected.
@@ -48,7 +48,7 @@ struct EventJobModel: Sendable {
 extension ClusterSimulation {
   private static let releaseVariable = "SHOP_RELEASE"
 
-  /// `Invariant.jobsReturnWithService`.
+  /// Checks `Invariant.jobsReturnWithService`.
   mutating func checkReturnOfJob(in state: State) {
     guard let model = eventJob, let job = state.services[ExampleStack.repair],
       let web = state.services[ExampleStack.web], let rollout = web.rollout
@@ -72,7 +72,7 @@ extension ClusterSimulation {
     return eventJob.shortfall(in: state)
   }
 
-  /// Call it for each operation that has just ended.
+  /// Call this for each operation that has just ended.
   mutating func noteForEventJob(endOf operation: ClusterOperation, in state: State) {
     guard operation.kind == .jobRun, operation.subject == ExampleStack.repair.description,
       state.jobs[ExampleStack.repair]?.runs.last?.phase == .stopped

@@ -6,7 +6,7 @@ import Raft
 /// The state of `Invariant.groupsEndAsOne`. It finds the groups by the rollouts' revisions, not in `State.groups`.
 struct GroupModel: Sendable {
   fileprivate var checkedThrough: Index = 0
-  /// All three are looked up only. The updates that had no node to run on at some time.
+  /// The updates that had no node to run on at some time. All three collections are looked up only.
   fileprivate var stranded: Set<ServiceRevision> = []
   /// The updates that an operator has rolled back.
   fileprivate var withdrawn: Set<ServiceRevision> = []
@@ -43,7 +43,7 @@ private struct ImageUpdate {
 }
 
 extension ClusterSimulation {
-  /// `Invariant.groupsEndAsOne`.
+  /// Checks `Invariant.groupsEndAsOne`.
   mutating func checkGroups(in state: State) {
     let updates = state.services.filter { $0.0.stack == ExampleStack.web.stack }.compactMap(ImageUpdate.init)
     let hosts = updates.isEmpty ? [] : steadyHosts(in: state)

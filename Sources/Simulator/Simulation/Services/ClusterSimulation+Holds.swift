@@ -8,7 +8,7 @@ struct HoldModel: Sendable {
   var plan: HoldPlan?
   /// When the plan's stops began to be held.
   var since = Instant.origin
-  /// The same for each stop. Its limit does not begin again when another stop comes or goes.
+  /// When each stop began to be held. Its limit does not begin again when another stop comes or goes.
   var starts: [PlannedStop.ID: Instant] = [:]
   /// When the last running request ends; nil while the web service is not held.
   var idleAt: Instant?
@@ -151,7 +151,8 @@ extension ClusterSimulation {
     }
   }
 
-  /// Of the containers on the cluster network. One that has had no traffic yet has no requests to wait for.
+  /// The addresses of the containers on the cluster network. One that has had no traffic yet has no requests
+  /// to wait for.
   private func webAddresses(on index: Int, balancedBefore start: Instant? = nil) -> [IPAddress] {
     let range = newest { $0.state.network?.range } ?? nil
     return machines[index].containers.running.filter { $0.isHealthy && $0.isOfWeb }

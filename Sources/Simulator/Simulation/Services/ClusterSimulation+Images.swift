@@ -7,7 +7,7 @@ struct ImageStoreModel: Sendable {
   enum Registry { case working, refusing, stalled }
 
   var registry = Registry.working
-  /// By key, since when.
+  /// Since when each image is held, by key.
   var held = SortedMap<String, Instant>()
   /// The keys of the images that it has tried to copy since it last held them.
   var requested: Set<String> = []

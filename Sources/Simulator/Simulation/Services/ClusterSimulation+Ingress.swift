@@ -12,13 +12,13 @@ struct IngressModel: Sendable {
   var expiresAt = Instant.origin
   var fence: IngressFence?
   var renewedAt: Instant?
-  /// That of the last renewal.
+  /// The tolerance of the last renewal.
   var tolerance = Tolerance.shortest
   /// When the machine became a former holder.
   var leftAt = Instant.origin
-  /// When the log last named it.
+  /// When the log last named the machine.
   var namedAt = Instant.origin
-  /// Since when it holds the address beside another machine, and against the log.
+  /// Since when the machine holds the address beside another machine, and against the log.
   var strayingSince: Instant?
 
   func hasLease(at now: Instant) -> Bool { renewedAt.map { now - $0 < IngressFence.renewalCounts } ?? false }
@@ -32,7 +32,7 @@ struct IngressModel: Sendable {
 
 /// The simulation's own view of the ingress.
 struct IngressRule: Sendable {
-  /// As in the newest state.
+  /// The holder, as in the newest state.
   var holder: String?
   var exists = false
   var wasHeld = false
@@ -54,7 +54,7 @@ extension ClusterSimulation {
 
   private var ingressStack: String { (hasProxy ? ExampleStack.proxy : ExampleStack.web).stack }
 
-  /// For the example's next deployments.
+  /// Adds the ingress to the example's next deployments.
   mutating func beginIngress() {
     hasIngress = true
     stepIngressGuards()
@@ -73,7 +73,7 @@ extension ClusterSimulation {
     machines[index].ingress.fence?.renew(at: now, tolerance: tolerance)
   }
 
-  /// As `IngressDriver` does.
+  /// Applies the plan as `IngressDriver` does.
   mutating func apply(_ plan: IngressPlan, on index: Int) -> ActionResult {
     var model = machines[index].ingress
     let entry = plan.entries.first
@@ -244,7 +244,7 @@ extension ClusterSimulation {
       && sound.contains { machines[$0].configuration.node.runsBalancer && !machines[$0].balancer.isDown }
   }
 
-  /// As the voter of two managers does.
+  /// Whether the manager votes alone, as the voter of two managers does.
   func votesAlone(_ index: Int) -> Bool {
     machines[index].process?.read { $0.raft.membership.voters == [$0.raft.id] } == true
   }

@@ -4,7 +4,7 @@ import Timing
 // MARK: An internal service that opens its ports late
 
 extension ExampleStack {
-  /// It has no health check and declares no port.
+  /// This service has no health check and declares no port.
   static let search = ServiceName(stack: backgroundStackName, service: "search")
 
   /// The version that goes with one of the example's images, such as `shop:2`.
@@ -28,7 +28,7 @@ extension ExampleStack {
 }
 
 struct LatePortModel: Sendable {
-  /// For an observation, a report and a change of the load balancer.
+  /// The time for an observation, a report and a change of the load balancer.
   fileprivate static let slack = Duration.seconds(3)
 
   /// The background stack, which the operator deploys again with each deploy of the example.
@@ -105,7 +105,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// `Invariant.listenersGetTraffic`.
+  /// Checks `Invariant.listenersGetTraffic`.
   private mutating func checkListeners(at index: Int) {
     guard let latePorts, now - latePorts.faultAt > LifecycleRule.slack, let state = newestState,
       let address = state.network?.serviceAddresses[ExampleStack.search]?.description,
@@ -133,7 +133,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// `Invariant.lastListenerStays`.
+  /// Checks `Invariant.lastListenerStays`.
   mutating func checkLastListener(beforeRemoving id: TaskID) {
     guard latePorts != nil, let state = newestState else { return }
     let tasks = searchTasks

@@ -29,11 +29,11 @@ struct LossLedger: Sendable {
   var awaitsRecoveredPrimary = false
 
   struct RevertedCopy: Sendable {
-    /// The WAL that it had before.
+    /// The WAL that the copy had before.
     var former: WriteAheadLog
-    /// Whether it has returned to data that a restore has replaced.
+    /// Whether the copy has returned to data that a restore has replaced.
     var predatesRestore: Bool
-    /// Since when the leader has heard it and could not have known better.
+    /// Since when the leader has heard the copy and could not have known better.
     var blindSince: Instant?
     var isUndetectable = false
   }
@@ -235,7 +235,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// Call it before a server acknowledges rows or is promoted.
+  /// Call this before a server acknowledges rows or is promoted.
   mutating func noteRecoveredPrimary(of name: String, on index: Int) {
     guard losses[name].awaitsRecoveredPrimary, invariants.appliedAnywhere >= recovery?.index ?? 0,
       newestDatabases?[name]?.mayServe(on: machines[index].name) == true

@@ -4,14 +4,14 @@ import Timing
 
 /// A machine's connection to the internet.
 struct UplinkModel: Sendable {
-  /// As with the real probe's defaults.
+  /// The timeout, as with the real probe's defaults.
   static let timeout = Duration.seconds(2)
   static let detectionTime = Duration.seconds(3)
 
   var isUp = true
   var changedAt = Instant.origin
 
-  /// Whether it has been up, or down, at some moment since then.
+  /// Whether the uplink has been up, or down, at some moment since then.
   func was(up: Bool, since: Instant) -> Bool { isUp == up || changedAt >= since }
 }
 

@@ -34,7 +34,7 @@ extension ClusterSimulation {
     return stack
   }
 
-  /// `Invariant.passwordsMatch`.
+  /// Checks `Invariant.passwordsMatch`.
   mutating func checkPasswords(in state: State) {
     guard desk.passwordChanges > 0, let database = state.databases[ExampleStack.database]
     else { return }

@@ -6,7 +6,7 @@ import Timing
 
 extension ClusterSimulation {
   static let routedHosts = ["shop.test", "www.shop.test"]
-  /// It never passes validation.
+  /// This host never passes validation.
   static let strayHost = "old.shop.test"
 
   var hasRoutes: Bool { issuer?.servesRoutes == true }

@@ -6,7 +6,7 @@ import Timing
 /// every other machine. A closed session is opened again as soon as that is possible.
 struct Session: Sendable {
   enum Service: Equatable, Sendable {
-    /// With the `life` of its server.
+    /// A database, with the `life` of its server.
     case database(String, life: UInt64)
     case task(TaskID)
   }
@@ -45,7 +45,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// Call it after each change that could close a session and be over before the next sample.
+  /// Call this after each change that could close a session and be over before the next sample.
   mutating func closeBrokenSessions() {
     for place in sessions.indices.reversed() {
       guard let reason = reasonToClose(sessions[place]) else { continue }

@@ -39,7 +39,8 @@ extension ClusterSimulation {
     return shortfalls(at: index, state).first?.description
   }
 
-  /// Of the machines at which visitors arrive: the holder of the address if there is one, and otherwise all.
+  /// The shortfalls of the machines at which visitors arrive: the holder of the address if there is one, and
+  /// otherwise all.
   var shortfalls: [(machine: Int, reasons: [Shortfall])] {
     guard let state = newestState else { return [] }
     let all = machines.indices.filter { machines[$0].configuration.node.runsBalancer }
@@ -56,7 +57,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// Each of them alone fails a visit. A visitor who does not get in meets no further one.
+  /// Each shortfall alone fails a visit. A visitor who does not get in meets no further one.
   private func shortfalls(at index: Int, _ state: State) -> [Shortfall] {
     guard machines[index].isOn, !machines[index].isFrozen, machines[index].uplink.isUp else {
       return [.unreachable]

@@ -12,7 +12,7 @@ struct UpdateCommandModel: Sendable {
 
   var hasDependent = false
   var hasAwaitedJob = false
-  /// All four are looked up only.
+  /// All four collections are looked up only.
   fileprivate var started: [TaskID: Work] = [:]
   fileprivate var succeeded: Set<Work> = []
   /// The first task of each run, by job and number.
@@ -111,7 +111,7 @@ extension ClusterSimulation {
     }
     guard task.service == ExampleStack.awaitedJob else { return }
     updateCommands?.awaitedTasks[task.id] = image
-    // It outlasts the command, so the dependent is seen to wait for the job alone.
+    // The work outlasts the command, so the dependent is seen to wait for the job alone.
     schedule(.workEnds(machine: index, task.id, succeeded: true), after: Self.commandTime + .seconds(2))
   }
 
@@ -168,7 +168,7 @@ extension ExampleStack {
 }
 
 extension ServiceName {
-  /// Nil unless it is the job of a command of `web`.
+  /// The stage, or nil unless the service is the job of a command of `web`.
   var updateStage: UpdateCommands.Stage? {
     UpdateCommands.Stage.allCases.first { $0.job(of: ExampleStack.web) == self }
   }

@@ -6,7 +6,7 @@ struct WorkLedger: Sendable {
   struct Success: Sendable {
     let task: DesiredTask
     let machine: Int
-    /// Since when one leader could have heard of it without a break.
+    /// Since when one leader could have heard of the success without a break.
     var audibleSince: Instant
     /// The index from which the log has to know of it; nil while the work may still be repeated.
     var knownFrom: Index?

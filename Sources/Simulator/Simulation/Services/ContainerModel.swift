@@ -25,7 +25,7 @@ public struct ContainerModel: Sendable {
   var isHalfDone = false
   var answersTwice = false
   var isFull = false
-  /// Of the cgroup that holds the containers; 0 without one.
+  /// The memory limit of the cgroup that holds the containers; 0 without one.
   var memoryLimitBytes: Int64 = 0
   var images = ImageStoreModel()
   /// The tasks whose exited containers were pruned.
@@ -124,7 +124,7 @@ public struct ContainerModel: Sendable {
     container.isRunning && applications[container.task]?.isOverloaded == true
   }
 
-  /// Whether it answers requests, however late.
+  /// Whether the container answers requests, however late.
   func answers(_ container: ContainerObservation) -> Bool {
     (container.isHealthy || isOverloaded(container) && !container.isOnLoopback)
       && hang(of: container.task) == nil
@@ -290,7 +290,7 @@ public struct ContainerModel: Sendable {
 // MARK: Hangs
 
 extension ContainerModel {
-  /// Nil unless the container runs.
+  /// The task's hang, or nil unless the container runs.
   func hang(of task: TaskID) -> Hang? { hung.contains(task) && runs(task) ? applications[task]?.hang : nil }
 
   mutating func updateHang(of task: TaskID, _ change: (inout Hang) -> Void) {
@@ -387,7 +387,7 @@ extension ContainerObservation {
   }
 
   var isRunning: Bool { if case .running = condition { true } else { false } }
-  /// Whether it works, which takes more than Docker's health check.
+  /// Whether the container works, which takes more than Docker's health check.
   var isHealthy: Bool {
     let passesEarly = hasPassedEarly && failedCheckMilliseconds == 0
     return isRunning && (health == .healthy || health == .unchecked || passesEarly) && !isOnLoopback

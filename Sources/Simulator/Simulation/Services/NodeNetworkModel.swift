@@ -31,7 +31,7 @@ struct NodeNetworkModel: Sendable {
     hasDrifted = false
   }
 
-  /// Whether it passes packets to and from the other machine's present subnet.
+  /// Whether this machine passes packets to and from the other machine's present subnet.
   func hasTunnel(to other: NodeNetworkModel) -> Bool {
     guard fault != .blocksVXLAN, let own = plan?.topology, let peer = other.plan?.topology else {
       return false

@@ -4,7 +4,7 @@ import Timing
 // MARK: The steps of a fill, as `FillJob` defines them
 
 extension ClusterSimulation {
-  /// Nil while the step waits for the database.
+  /// The step's outcome, or nil while the step waits for the database.
   mutating func fill(_ job: FillJob, _ work: inout VolumeHost.Work, on index: Int) -> BackupOutcome? {
     let source = job.mount.source
     guard let model = machines[index].sharing.mounts[source], model.root == job.root,
@@ -50,7 +50,7 @@ extension ClusterSimulation {
     return BackupOutcome(.succeeded, "")
   }
 
-  /// Nil if a server has the volume's directory.
+  /// Why the directory is missing, or nil if a server has the volume's directory.
   func lackOfDirectory(of source: String, in state: State) -> String? {
     guard let volume = state.sharedVolumes[source] else { return nil }
     let servers = machines.compactMap { $0.databases[volume.specification.database] }

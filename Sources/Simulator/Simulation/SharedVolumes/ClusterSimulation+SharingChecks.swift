@@ -4,7 +4,7 @@ import Timing
 // MARK: `Invariant.sharedFilesAreKept`
 
 extension ClusterSimulation {
-  /// Call it when a manager has applied entries that none had applied before.
+  /// Call this when a manager has applied entries that none had applied before.
   mutating func noteSharedVolumes(in state: State) {
     for source in sharing.known.keys where state.sharedVolumes[source]?.isDeleted ?? true {
       // An operator has deleted the files. Whatever uses the name next begins anew.

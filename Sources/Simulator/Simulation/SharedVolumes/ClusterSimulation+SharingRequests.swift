@@ -20,7 +20,8 @@ extension ExampleStack {
     return stack
   }
 
-  /// Its volume has the key of the store's, so a copy of the database brings the store's files.
+  /// The staging stack's volume has the key of the store's, so a copy of the database brings the store's
+  /// files.
   static func sharingStagingStack(zones: [String]) -> Stack {
     let app = VolumeLayout.Member(name: "app", uses: [.init(volume: storeKey)], replicas: 2)
     var stack = stagingStack(zones: zones)

@@ -10,15 +10,16 @@ struct MountModel: Sendable {
   let instance: String
   var condition = MountObservation.Condition.starting
   var hungSince: Instant?
-  /// The last acknowledged commit that it could read. Its cached blocks and preallocated IDs fit only data that has it.
+  /// The last acknowledged commit that the mount could read. Its cached blocks and preallocated IDs fit only
+  /// data that has it.
   var lastRead: WriteAheadLog.Mark?
-  /// When a container or a fill last used it, or the present manager first saw it.
+  /// When a container or a fill last used the mount, or the present manager first saw it.
   var usedAt: Instant
   var observedInLife: Int
 
   var source: String { mount.id.source }
   var root: String { "/mounts/\(instance)" }
-  /// Whether its processes run.
+  /// Whether the mount's processes run.
   var isAlive: Bool { condition != .failed && hungSince == nil }
 
   var observation: MountObservation {
@@ -32,7 +33,7 @@ struct MountModel: Sendable {
 
 /// The mounts of shared volumes on one machine.
 struct MountHost: Sendable {
-  /// By the volume's source.
+  /// The mounts, by the volume's source.
   var mounts = SmallMap<String, MountModel>()
   /// The lasting fault, if there is one.
   var fault: MountFault?

@@ -14,7 +14,7 @@ struct FileLedger: Sendable {
   }
 
   struct Commit: Sendable {
-    /// `FileStore.name`.
+    /// The store's `FileStore.name`.
     let store: String
     let change: Change
     let mark: WriteAheadLog.Mark
@@ -30,7 +30,7 @@ struct FileLedger: Sendable {
 
   var nextRow: UInt64 { Self.firstRow + UInt64(commits.count) }
 
-  /// Nil for a client's row.
+  /// The row's commit, or nil for a client's row.
   subscript(row: UInt64) -> Commit? {
     (Self.firstRow..<nextRow).contains(row) ? commits[Int(row - Self.firstRow)] : nil
   }
@@ -67,13 +67,13 @@ struct SharingModel: Sendable {
   /// Whether the scenario has shared volumes. Otherwise no driver reports mounts.
   var isActive = false
   var files = FileLedger()
-  /// By the volume's source, like the maps below: the entry by which the volume was in force.
+  /// The entry by which each volume was in force. The key is the volume's source, as in the maps below.
   var inForceAt = SmallMap<String, UInt64>()
   /// The local content that the last successful fill has copied; nil if it has kept what was in the store.
   var copied = SmallMap<String, Int>()
   /// The volumes as the log last had them.
   var known = SmallMap<String, SharedVolume>()
-  /// A recovery has lost the entries that put these in force.
+  /// A recovery has lost the entries that put these volumes in force.
   var forgotten: Set<String> = []
   /// The wall clock when a fill first published the store's files.
   var publishedMilliseconds: Int64?

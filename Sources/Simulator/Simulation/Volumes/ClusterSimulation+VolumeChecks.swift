@@ -65,7 +65,7 @@ extension ClusterSimulation {
     if writes { violate(.oneVolumeWriter, text) }
   }
 
-  /// Nil if the machine has the volume's newest data.
+  /// Why the machine lacks the data, or nil if the machine has the volume's newest data.
   func lackOfData(of volume: String, on index: Int) -> String? {
     if volumes[volume].allows(volumes.hosts[index].content(of: volume)) { return nil }
     let holder = volumes.holders(of: volume).first.map { machines[$0].name } ?? "no machine"

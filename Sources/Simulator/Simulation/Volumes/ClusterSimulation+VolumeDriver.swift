@@ -154,7 +154,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// Nil if it has to be tried again.
+  /// The outcome, or nil if the work has to be tried again.
   private mutating func complete(_ work: inout VolumeHost.Work, on index: Int) -> BackupOutcome? {
     let step = work.step
     let names = step.storage.map(\.source)

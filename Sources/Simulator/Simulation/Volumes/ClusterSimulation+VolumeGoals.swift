@@ -78,7 +78,8 @@ extension ClusterSimulation {
       }
   }
 
-  /// Whether several machines really have data in one of its volumes, and the status asks which one counts.
+  /// Whether several machines really have data in one of the service's volumes, and the status asks which one
+  /// counts.
   private func hasAmbiguousVolume(_ name: ServiceName, in state: State) -> Bool {
     guard let revision = state.services[name]?.revision,
       case .searched(let volume)? = state.awaitedVolume(of: name, revision: revision),

@@ -6,7 +6,7 @@ import Timing
 // MARK: Reading the log
 
 extension ClusterSimulation {
-  /// Call it when a manager has applied entries that none had applied before.
+  /// Call this when a manager has applied entries that none had applied before.
   mutating func noteVolumes(in state: State) {
     if volumes.tasks.change(to: state.tasks) {
       for task in state.tasks.keys where volumes.placements[task] == nil { volumes.placements[task] = now }

@@ -14,7 +14,7 @@ struct VolumeHost: Sendable {
 
   struct Work: Sendable {
     let step: VolumeStep
-    /// By its machine's clock.
+    /// The start, by the machine's clock.
     let beganAt: Instant
     var endsAt: Instant
     var attempts = 0
@@ -23,17 +23,17 @@ struct VolumeHost: Sendable {
     var outcome: BackupOutcome?
   }
 
-  /// It ends with its manager's process.
+  /// The driver ends with its manager's process.
   struct Driver: Sendable {
     let life: Int
-    /// In the plan's order.
+    /// The work, in the plan's order.
     var work: [Work] = []
     var watched: [VolumeProof] = []
     var nextSurvey = Instant.never
     var sightings: [VolumeSighting] = []
   }
 
-  /// By volume.
+  /// The directories, by volume.
   var directories = SmallMap<String, Directory>()
   /// Complete data beside the volumes, by token and volume.
   var staged: [String: [String: Int]] = [:]
@@ -49,7 +49,7 @@ struct VolumeHost: Sendable {
 
   func content(of volume: String) -> Int { directories[volume]?.content ?? VolumeHistory.empty }
 
-  /// False for the empty directory that is left when data is set aside.
+  /// Whether the machine has the volume. False for the empty directory that is left when data is set aside.
   func has(_ volume: String) -> Bool {
     content(of: volume) != VolumeHistory.empty || directories[volume]?.mark != nil
   }
@@ -79,7 +79,7 @@ struct VolumeHistory: Sendable {
   /// The contents that a container may find: two while a restore is installed and not yet recorded, and none while only a
   /// backup has the data. Nil until a writer begins with whatever it finds.
   var newest: [Int]?
-  /// The last time that its data was given up, with all tasks until then but those on the `keeper`.
+  /// The last time that the volume's data was given up, with all tasks until then but those on the `keeper`.
   var decision: (time: Instant, index: Index, keeper: Int?)?
   /// When the first writer was placed. A reader that was placed before could not know where the data would be.
   var firstPlacedAt: Instant?
@@ -90,9 +90,9 @@ struct VolumeHistory: Sendable {
   /// The machines on which the newest data was deleted.
   var deletedOn: [Int] = []
   var wasDeleted = false
-  /// It has awaited a restore.
+  /// Whether the volume has awaited a restore.
   var wasAwaited = false
-  /// Its newest backup, and the cluster that made it.
+  /// The volume's newest backup, and the cluster that made it.
   var backup: (cluster: String, point: RestorePoint)?
 
   func allows(_ content: Int) -> Bool { newest?.contains(content) ?? true }
@@ -105,9 +105,9 @@ struct VolumeHistory: Sendable {
 
 /// The volumes of all machines, and the truth about their data.
 struct VolumeModel: Sendable {
-  /// By machine; empty if the scenario has no volume.
+  /// The hosts, by machine; empty if the scenario has no volume.
   var hosts: [VolumeHost] = []
-  /// By Docker's name for the volume.
+  /// The histories, by Docker's name for the volume.
   var histories = SmallMap<String, VolumeHistory>()
   /// The log's tasks as last seen, and when each appeared.
   var tasks: SortedMap<TaskID, DesiredTask>?

@@ -16,7 +16,7 @@ struct WorkerCluster: Sendable {
     var wake = Instant.never
     var isCut = false
     var containers: [ContainerObservation] = []
-    /// The paths that its cache holds.
+    /// The paths that the host's cache holds.
     var pages: [String] = []
     /// The plan that is in force in its kernel; nil after another program has removed it.
     var network: NetworkPlan?
@@ -32,19 +32,19 @@ struct WorkerCluster: Sendable {
 
   var hosts: [Host]
   var random: RandomSource
-  /// Nil without a shared volume.
+  /// The model of sharing, or nil without a shared volume.
   var sharing: WorkerSharing?
   /// Whether frames are lost, repeated and delayed.
   var isUnreliable = false
   private(set) var now = Instant.origin + .seconds(1)
   private(set) var frames = 0
   private(set) var bytes = 0
-  /// Looked up only.
+  /// The map is looked up only.
   private(set) var answers: [UInt64: Manager.Answer] = [:]
   private(set) var failure: String?
   private var queue = EventQueue<Event>()
   private var lastToken: UInt64 = 0
-  /// Looked up only.
+  /// The map is looked up only.
   private let places: [NodeID: Int]
 
   /// A marker in all data that no worker may be sent.

@@ -5,7 +5,7 @@ import Raft
 
 /// A cluster with workers through random faults, or at a size to be measured.
 public struct WorkerRun: Sendable {
-  /// Between all nodes.
+  /// The traffic between all nodes.
   public struct Traffic: Sendable {
     public var frames: Int
     public var bytes: Int
@@ -247,14 +247,14 @@ public struct WorkerRun: Sendable {
 
   // MARK: Measures
 
-  /// For one second at rest.
+  /// The traffic of one second at rest.
   public mutating func trafficAtRest() -> Traffic {
     cluster.run(for: .seconds(2))
     let traffic = self.traffic { $0.cluster.run(for: .seconds(3)) }
     return Traffic(frames: traffic.frames / 3, bytes: traffic.bytes / 3)
   }
 
-  /// For the three seconds in which one service gets one more task.
+  /// The traffic of the three seconds in which one service gets one more task.
   public mutating func trafficOfScaling() -> Traffic {
     traffic { run in
       run.cluster.submit(.scale(ServiceName(stack: "site", service: "web1"), replicas: run.replicas + 1))

@@ -8,12 +8,12 @@ struct WorkerSharing: Sendable {
   /// The host that runs the databases.
   static let databaseHost = 0
 
-  /// By database.
+  /// The servers, by database.
   private var servers = SmallMap<String, DatabaseObservation>()
   /// The stores that the server has set up.
   private var stores: [FileStore] = []
   private var isFilled = false
-  /// By host, like `routes`.
+  /// The mounts, by host, like `routes`.
   private var mounts = SmallMap<Int, MountObservation>()
   /// The addresses of the databases to which a load balancer leads.
   private var routes = SmallMap<Int, [String]>()
@@ -43,7 +43,7 @@ struct WorkerSharing: Sendable {
 
   mutating func crashMount(on host: Int) { mounts[host]?.condition = .failed }
 
-  /// Nil unless the host has a mount that a container can use.
+  /// The ready instance, or nil unless the host has a mount that a container can use.
   func readyInstance(on host: Int) -> String? {
     mounts[host].flatMap { $0.condition == .ready ? $0.instance : nil }
   }

@@ -4,19 +4,20 @@ import Timing
 struct Episode: Sendable {
   enum Role: Sendable {
     case fault, request
-    /// It costs a manager or a copy of the data. A run has at most one, because the design tolerates no more.
+    /// The episode costs a manager or a copy of the data. A run has at most one, because the design tolerates
+    /// no more.
     case loss
   }
 
   struct Step: Sendable {
     var time: Int
     var incidents: [Incident]
-    /// From its time on, it waits for this for so long.
+    /// The condition for which the step waits from its time on, and the limit of that wait.
     var wait: (condition: Scenario.Condition, limit: Int)?
   }
 
   var role: Role
-  /// Relative to the others of its role.
+  /// The weight, relative to the others of its role.
   var weight: UInt64
   var steps: [Step]
   /// The ends of other faults would undo its prerequisites, so later episodes wait for those.

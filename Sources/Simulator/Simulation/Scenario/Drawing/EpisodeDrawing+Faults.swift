@@ -2,7 +2,8 @@ import Cluster
 import Timing
 
 extension EpisodeDrawing {
-  /// Nil if the site rules the incident out, or if it is only a part of other episodes, as the end of a fault is.
+  /// The episode, or nil if the site rules the incident out, or if it is only a part of other episodes, as
+  /// the end of a fault is.
   func episode(around incident: Incident) -> Episode? {
     func once(_ weight: UInt64) -> Episode { Episode(.fault, weight: weight, incident) }
     func lasting(_ weight: UInt64, until end: Incident) -> Episode { once(weight).at(length, end) }
@@ -53,7 +54,7 @@ extension EpisodeDrawing {
     case .docker(_, .down): return lasting(4, until: .docker(.all, .up))
     case .spike: return once(14)
     case .docker(_, .slowStart):
-      // It shows only when tasks are replaced.
+      // The fault shows only when tasks are replaced.
       let slow = once(12).at(8_000 + length, .docker(.all, .healthy))
       guard hasLinks, dice.isOne(in: 2, "silence") else { return slow.at(0, .spike(.all, .seconds(7))) }
       return slow.at(0, .isolate(machine)).at(detection + 1_000, .heal(machine))
@@ -61,7 +62,7 @@ extension EpisodeDrawing {
       .docker(_, .full):
       return lasting(3, until: .docker(.all, .healthy))
     case .docker(_, .noLogin), .docker(_, .stalledPulls):
-      // It shows only with a new image.
+      // The fault shows only with a new image.
       return once(4).at(0, ask: deployment).at(5_000 + length, .docker(.all, .healthy))
     case .container(_, .rowLock), .container(_, .startLock):
       // The faults end long before the Plone example's check and grace period.

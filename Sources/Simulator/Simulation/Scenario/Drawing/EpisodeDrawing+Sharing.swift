@@ -33,7 +33,7 @@ extension EpisodeDrawing {
     guard site.has(.sharing), fault != .healthy else { return nil }
     let episode = Episode(.fault, weight: 12, .mount(host, fault))
     guard fault.isLasting else { return episode }
-    // These show only with a new mount or a fill.
+    // These faults show only with a new mount or a fill.
     let lasting = episode.at(3_000 + length, .mount(.all, .healthy))
     if fault == .fillFails { return lasting.at(0, ask: .shared(sharesLater ? .share : .attach)) }
     return dice.isOne(in: 3, "new volume")

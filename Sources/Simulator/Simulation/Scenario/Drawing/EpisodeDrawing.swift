@@ -160,7 +160,7 @@ struct EpisodeDrawing: Sendable {
       dice.weighted([4, 3, 5, 4, 2, 1], "victim")]
   }
 
-  /// Most are between the data zones, which carry the site's own traffic too.
+  /// The link of a fault. Most are between the data zones, which carry the site's own traffic too.
   private var link: (from: Target, to: Target) {
     let names = dice.isOne(in: 3, "any link") ? site.nodes.map(\.name) : site.dataZones
     let from = dice.below(names.count, "from")
@@ -170,7 +170,8 @@ struct EpisodeDrawing: Sendable {
 
   // MARK: Arguments
 
-  /// From 50 ms to 20 s, short ones as likely as long ones. Half grow with the tolerance, so that failovers stay common.
+  /// The length of a fault: from 50 ms to 20 s, short ones as likely as long ones. Half grow with the
+  /// tolerance, so that failovers stay common.
   var length: Int {
     let scale = dice.pick([50, 200, 500, 1_000, 2_000, 5_000, 10_000], "scale")
     return scale + dice.below(scale, "length") + (dice.isOne(in: 2, "extended") ? site.extraMilliseconds : 0)
@@ -201,7 +202,7 @@ struct EpisodeDrawing: Sendable {
     }
   }
 
-  /// Whether it is about the stack `files`, and not the store.
+  /// Whether the episode is about the stack `files`, and not the store.
   private var isOfLayout: Bool { site.layout != nil && !(site.hasStore && dice.isOne(in: 3, "store")) }
 
   func request(_ operation: VolumeOperation) -> Operation {

@@ -9,7 +9,7 @@ struct FeaturedRequest: Sendable {
   /// Some of so many sites allow any request.
   private static let variants = 0..<64
 
-  /// Those with an episode of their own.
+  /// The requests with an episode of their own.
   private static let all: [FeaturedRequest] = {
     let sites = variants.map { SiteDrawing(seed: 0, variant: $0, limits: .init()) }
     let sample = EpisodeDrawing(site: sites[0], dice: sites[0].dice)

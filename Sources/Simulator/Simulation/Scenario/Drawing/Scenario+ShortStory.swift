@@ -67,7 +67,7 @@ private struct StoryDrawing {
     end = max(time, lastFault) + dice.pick([2_000, 8_000, 8_000], "end") + site.extraMilliseconds
   }
 
-  /// All of them are about the same machine and database.
+  /// All episodes are about the same machine and database.
   private static func episodes(of topic: StoryTopic, _ drawing: EpisodeDrawing) -> [Episode] {
     let kinds = Verb.allCases.flatMap { verb in
       drawing.incidents(of: verb).enumerated()

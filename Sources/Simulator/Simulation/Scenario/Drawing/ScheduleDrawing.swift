@@ -9,7 +9,7 @@ struct ScheduleDrawing: Sendable {
   /// A kind of incident that the site and the limits allow.
   private struct Kind {
     var verb: Verb
-    /// Among the verb's incidents.
+    /// The position among the verb's incidents.
     var place: Int
     var role: Episode.Role
     var weight: UInt64

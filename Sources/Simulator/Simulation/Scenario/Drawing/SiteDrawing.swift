@@ -5,7 +5,7 @@ import Timing
 struct SiteDrawing: Sendable {
   typealias Key = Scenario.ScenarioSetting.Key
 
-  /// In milliseconds.
+  /// The tolerances, in milliseconds.
   private static let tolerances = [600, 600, 600, 600, 2_000, 5_000, 5_000, 5_000, 5_000, 5_000]
 
   let dice: Dice
@@ -118,7 +118,7 @@ struct SiteDrawing: Sendable {
     }
   }
 
-  /// More than half have their primary in another zone than the example's.
+  /// More than half of these stacks have their primary in another zone than the example's.
   private var stacks: [SiteStack] {
     SiteStack.Name.allCases.prefix(dice.isOne(in: 5, "all stacks") ? .max : 1).map { name in
       let own = dice.own(name.rawValue)

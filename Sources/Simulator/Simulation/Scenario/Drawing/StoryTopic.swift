@@ -9,7 +9,7 @@ enum StoryTopic: CaseIterable, Sendable {
   case services, routes, volumes, ingress, managers, caches, exports
   /// The commands of two stacks' deployers and their admin.
   case roles
-  /// Their mounts and fills, and the operations that replace their database's data.
+  /// Shared volumes' mounts and fills, and the operations that replace their database's data.
   case sharedVolumes
 
   /// The database protocol has the most kinds of steps, and the most to lose.

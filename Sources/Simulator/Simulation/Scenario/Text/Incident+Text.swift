@@ -2,7 +2,7 @@ import Cluster
 import Timing
 
 extension Incident {
-  /// As scenario files write it.
+  /// The incident, as scenario files write it.
   public var text: String {
     switch self {
     case .cut(let from, let to, let direction): "cut \(direction.text(from, to))"
@@ -55,12 +55,12 @@ extension Incident {
 }
 
 extension Direction {
-  /// `a->b`
+  /// The link as text, such as `a->b`.
   func text(_ from: Target, _ to: Target) -> String { from.text + rawValue + to.text }
 }
 
 extension EngineFault {
-  /// As scenario files write it.
+  /// The fault, as scenario files write it.
   public var text: String {
     switch self {
     case .down: "down"
@@ -80,7 +80,7 @@ extension EngineFault {
 }
 
 extension Operation {
-  /// As scenario files write it.
+  /// The operation, as scenario files write it.
   public var text: String {
     switch self {
     case .deploy(let image, let order, let pauses):
@@ -123,7 +123,8 @@ extension Operation {
 }
 
 extension LinkQuality {
-  /// As scenario files write it: what differs from a local network, or its delay when nothing does.
+  /// The quality, as scenario files write it: what differs from a local network, or its delay when nothing
+  /// does.
   public var text: String {
     let usual = LinkQuality.usual
     var parts: [String] = []

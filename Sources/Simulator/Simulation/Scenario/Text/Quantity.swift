@@ -10,7 +10,7 @@ enum Quantity {
     ("h", 3_600_000_000_000),
   ]
 
-  /// `200ms`, `1.5s`, `2h`; nil for everything else, and for more than `longest`.
+  /// Reads `200ms`, `1.5s`, `2h`; nil for everything else, and for more than `longest`.
   static func duration(_ text: some StringProtocol) -> Duration? {
     let digits = text.prefix { $0.isASCIIDigit || $0 == "." }
     let name = text.dropFirst(digits.count)
@@ -28,7 +28,7 @@ enum Quantity {
     return "\(count / unit.nanoseconds)\(unit.name)"
   }
 
-  /// `+90s`, `-1h`
+  /// Writes a duration with its sign, such as `+90s` or `-1h`.
   static func signed(_ duration: Duration) -> String {
     duration < .zero ? "-" + text(Duration(nanoseconds: -duration.nanoseconds)) : "+" + text(duration)
   }
@@ -48,7 +48,7 @@ enum Quantity {
     return "\(whole)." + padded.trimmingTrailing("0") + "%"
   }
 
-  /// Digits only: no sign, no separators.
+  /// Reads digits only: no sign, no separators.
   static func count(_ text: some StringProtocol) -> UInt64? {
     guard !text.isEmpty, text.allSatisfy(\.isASCIIDigit) else { return nil }
     return UInt64(text)

@@ -47,7 +47,7 @@ extension Scenario {
 }
 
 extension Scenario.Load {
-  /// As scenario files write it.
+  /// The load, as scenario files write it.
   public var text: String {
     let shares = mix.map { "\($0.kind.rawValue):\($0.weight)" }.joined(separator: " ")
     return "clients \(clients) rate \(requestsPerSecond)/s mix \(shares) until \(Quantity.text(until))"
@@ -55,7 +55,7 @@ extension Scenario.Load {
 }
 
 extension Scenario.Trigger {
-  /// As scenario files write it.
+  /// The trigger, as scenario files write it.
   public var text: String {
     switch self {
     case .at(let time): "at \(Quantity.text(time))"
@@ -66,7 +66,7 @@ extension Scenario.Trigger {
 }
 
 extension Scenario.Eventually {
-  /// As scenario files write it.
+  /// The goals, as scenario files write them.
   public var text: String {
     "within \(Quantity.text(within)) after heal "
       + (goals == Scenario.Goal.allCases

@@ -191,7 +191,8 @@ extension ScenarioLine {
     }
   }
 
-  /// `-300ppm`, `+200ppm`, `0ppm`; clocks that are off by more than a tenth are broken otherwise.
+  /// Reads a drift such as `-300ppm`, `+200ppm`, `0ppm`; clocks that are off by more than a tenth are broken
+  /// otherwise.
   private mutating func drift() throws(ScenarioError) -> Int {
     let expected = "a drift such as -300ppm, at most 100000ppm"
     let word = try word(expected)
@@ -210,7 +211,7 @@ extension ScenarioLine {
     return word.fault(time: word.takesTime ? try duration() : .zero)
   }
 
-  /// `shop:2`
+  /// Reads an image, such as `shop:2`.
   private mutating func image() throws(ScenarioError) -> String {
     let expected = "an image with its tag such as shop:2"
     let word = try word(expected)

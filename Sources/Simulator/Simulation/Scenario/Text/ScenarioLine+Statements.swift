@@ -1,7 +1,7 @@
 import Timing
 
 extension ScenarioLine {
-  /// `scenario leader-zone-cut v1`
+  /// Reads a header, such as `scenario leader-zone-cut v1`.
   mutating func header() throws(ScenarioError) -> String {
     try keyword("scenario")
     let name = try name("the scenario's name")
@@ -31,7 +31,7 @@ extension ScenarioLine {
     return text.allSatisfy { ($0 >= "a" && $0 <= "z") || $0.isASCIIDigit || $0 == "-" }
   }
 
-  /// `m1@a m2@b m3@c`
+  /// Reads the participants, such as `m1@a m2@b m3@c`.
   mutating func participants() throws(ScenarioError) -> [Scenario.Participant] {
     var participants: [Scenario.Participant] = []
     repeat {
@@ -57,7 +57,7 @@ extension ScenarioLine {
     return (Scenario.Participant(name: parts[0], zone: parts[1]), word.column)
   }
 
-  /// `rebalance-after 10s`
+  /// Reads a setting, such as `rebalance-after 10s`.
   mutating func setting() throws(ScenarioError) -> Scenario.ScenarioSetting {
     let key: Scenario.ScenarioSetting.Key = try choice("a setting")
     let setting: Scenario.ScenarioSetting =
@@ -143,7 +143,7 @@ extension ScenarioLine {
     return Int(rate)
   }
 
-  /// `insert:60`
+  /// Reads a share, such as `insert:60`.
   private mutating func share() throws(ScenarioError) -> Scenario.Load.Share {
     let expected = "a kind of request with its weight such as insert:60"
     let word = try word(expected)
@@ -284,7 +284,7 @@ extension Scenario.ScenarioSetting {
     }
   }
 
-  /// As scenario files write it.
+  /// The key, as scenario files write it.
   public var text: String {
     let value =
       switch self {

@@ -37,7 +37,7 @@ extension ScenarioLine {
     var direction: Direction
   }
 
-  /// `a->b`, `a<->b`
+  /// Reads a link, such as `a->b` or `a<->b`.
   mutating func link() throws(ScenarioError) -> Link {
     let start = column
     let from = try target()
@@ -51,7 +51,7 @@ extension ScenarioLine {
 }
 
 extension Target {
-  /// As scenario files write it.
+  /// The target, as scenario files write it.
   public var text: String {
     switch self {
     case .all: "all"

@@ -105,7 +105,7 @@ struct ScenarioLine: Sendable {
     return true
   }
 
-  /// `->` or `<->`
+  /// Reads `->` or `<->`.
   mutating func arrow() throws(ScenarioError) -> Direction {
     guard case .arrow(let direction)? = tokens.first?.kind else { throw unexpected("`->` or `<->`") }
     tokens.removeFirst()
@@ -119,7 +119,7 @@ struct ScenarioLine: Sendable {
   /// Words that are accepted in place of a raw value.
   private static let synonyms = ["well": "healthy"]
 
-  /// One of an enumeration's words.
+  /// Reads one of an enumeration's words.
   mutating func choice<Choice: CaseIterable & RawRepresentable<String>>(
     _ expected: String, _: Choice.Type = Choice.self
   ) throws(ScenarioError) -> Choice {
@@ -135,7 +135,7 @@ struct ScenarioLine: Sendable {
     return choice
   }
 
-  /// `level-12` or `newer`.
+  /// Reads `level-12` or `newer`.
   mutating func program() throws(ScenarioError) -> Program {
     let expected = "a version of the program"
     let word = try word(expected)
@@ -168,7 +168,7 @@ struct ScenarioLine: Sendable {
 
   // MARK: Quantities
 
-  /// `200ms`, above zero.
+  /// Reads a duration such as `200ms`, above zero.
   mutating func duration() throws(ScenarioError) -> Duration {
     let word = try word("a duration such as 200ms or 10s")
     return try duration(word.text[...], at: word.column)
@@ -191,7 +191,7 @@ struct ScenarioLine: Sendable {
     return duration
   }
 
-  /// `+90s` or `-1h`.
+  /// Reads a duration such as `+90s` or `-1h`.
   mutating func signedDuration(allowsBack: Bool) throws(ScenarioError) -> Duration {
     let expected =
       allowsBack ? "a signed duration such as +90s or -1h" : "a duration with a plus such as +90s"
