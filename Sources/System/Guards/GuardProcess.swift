@@ -48,7 +48,7 @@ package enum GuardProcess {
     return time == 0 ? nil : (time, Int(leasedTolerance.load(ordering: .relaxed)))
   }
 
-  /// False once the directory was removed or replaced.
+  /// Whether the directory is the guard's own. False once the directory was removed or replaced.
   package static func isOwn(_ directory: String) -> Bool {
     lockedInode.withLock { $0 == inode(in: directory) }
   }

@@ -6,7 +6,7 @@ package import Glibc
 package final class ProcessEnd {
   private let source: any DispatchSourceRead
 
-  /// Nil when there is no such process, or the kernel is older than 5.3.
+  /// Returns nil when there is no such process, or the kernel is older than 5.3.
   package init?(of pid: pid_t, then tell: @escaping @Sendable () -> Void) {
     let descriptor = pidfd_open(pid, 0)
     guard descriptor >= 0 else { return nil }

@@ -72,7 +72,7 @@ package struct TimeMerge<Element: Sendable> {
     }
   }
 
-  /// Nil at the stream's end.
+  /// The advanced cursor, or nil at the stream's end.
   private static func advance(_ batches: Batches.Iterator) async throws -> Cursor? {
     var batches = batches
     while let batch = try await batches.next() {

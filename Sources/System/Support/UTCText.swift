@@ -1,6 +1,7 @@
 import Glibc
 
-/// Such as `2026-01-31 23:59:59.123+00`, as Postgres and `tercet backup restore --to` read it.
+/// The time as text, such as `2026-01-31 23:59:59.123+00`, as Postgres and `tercet backup restore --to` read
+/// it.
 package func utcText(milliseconds: Int64) -> String {
   var seconds = time_t(milliseconds / 1_000)
   var parts = tm()
