@@ -284,12 +284,13 @@ def logs(size: int) -> Iterator[Case]:
             datetime.fromtimestamp(second, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
             for second in (first - 1, first + 1, middle + 1)
         )
+        # Each part has --since, which leaves out the ended task of the run at the other size.
         parts = {
             "all": (["--since", before_all], size + 1),
             "--since the middle": (["--since", after_middle], size // 2),
             "--until the middle": (["--since", before_all, "--until", after_middle], size // 2 + 1),
             "--until the first line": (["--since", before_all, "--until", after_first], 1),
-            "--tail 100": (["--tail", "100"], 100),
+            "--tail 100": (["--since", before_all, "--tail", "100"], 100),
         }
         for part, (options, lines) in parts.items():
             yield Case(f"docker logs, {part}", Command(docker_logs + options, "a"), log_lines=lines)
