@@ -41,7 +41,7 @@ extension Steps {
       try directory.record(promotionIn: action.epoch)
       try await leaveRecovery(connection)
     }
-    try await settleAsPrimary(action, server, connection, tools)
+    try await settleAsPrimary(for: action, server: server, connection: connection, tools: tools)
   }
 
   /// Throws unless the data is this database's, and stops a server that cannot be promoted as it runs.
@@ -152,7 +152,7 @@ extension Steps {
   }
 
   private func settleAsPrimary(
-    _ action: DatabaseAction, _ server: ServerProcess, _ connection: Connection, _ tools: Tools
+    for action: DatabaseAction, server: ServerProcess, connection: Connection, tools: Tools
   ) async throws {
     try configure(directory.data, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
     reload(server)
