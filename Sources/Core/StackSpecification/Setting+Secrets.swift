@@ -8,16 +8,20 @@ extension Setting {
     let upper = name.uppercased()
     // The working directory, not a password.
     guard upper != "PWD", upper != "OLDPWD" else { return false }
-    return secretTerms.contains { upper.contains($0) }
-      || words(of: name).contains { word in secretEndings.contains { word.hasSuffix($0) } }
+    // The search is by bytes, because `String.contains` would dominate the cost of a stack with many variables.
+    let bytes = Array(upper.utf8)
+    if bytes.indices.contains(where: { start in secretTerms.contains { bytes[start...].starts(with: $0) } }) {
+      return true
+    }
+    return words(of: name).contains { word in secretEndings.contains { word.hasSuffix($0) } }
   }
 
-  private static let secretTerms = [
+  private static let secretTerms: [[UInt8]] = [
     "PASSW", "PASSPHRASE", "PASSCODE", "PASSHASH", "PWD", "_PW", "SECRET", "TOKEN", "CREDENTIAL", "PRIVATE",
     "DSN", "APIKEY", "ACCESSKEY", "KEYBASE", "KEYDATA", "KEYPAIR", "KEYRING", "KEYSTORE", "KEYTAB",
     "AUTHORIZATION", "AUTHENTICAT", "AUTHCODE", "AUTHSTRING", "AUTHHEADER", "AUTHPW", "KEYSALT", "KEYSET",
     "KEYHEX", "MASTERKEY",
-  ]
+  ].map { (term: String) in Array(term.utf8) }
 
   private static let secretEndings = ["PASS", "KEY", "KEYS", "AUTH"]
 
