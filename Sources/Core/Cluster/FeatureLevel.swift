@@ -75,6 +75,8 @@ extension FeatureLevel {
   static let acceptsRollbacks = FeatureLevel(rawValue: 13)
   /// A volume's files can be in a database: `SharedVolume`.
   public static let sharesVolumes = FeatureLevel(rawValue: 13)
+  /// One entry can take a step for many services: `Intent.completeRollouts` and `Intent.advanceJobs`.
+  public static let joinsSteps = FeatureLevel(rawValue: 13)
 }
 
 extension Intent {
@@ -101,6 +103,7 @@ extension Intent {
     case .backup(_, .begin(let request)) where request.source?.includesFiles ?? false: .sharesVolumes
     case .slotData: .keepsAnonymousVolumes
     case .flushCache: .flushesAfterUpdates
+    case .completeRollouts, .advanceJobs: .joinsSteps
     default: .first
     }
   }

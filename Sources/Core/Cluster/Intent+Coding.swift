@@ -72,6 +72,12 @@ extension Intent: WireRecord {
         if case .slotData(let task, let node) = $0 { (task, node ?? "") } else { nil }
       }
       $0.add(26, Self.flushCache) { if case .flushCache(let cache) = $0 { cache } else { nil } }
+      $0.add(27, at: 1, Self.completeRollouts) {
+        if case .completeRollouts(let revisions) = $0 { revisions } else { nil }
+      }
+      $0.add(28, at: 1, 2, Self.advanceJobs) {
+        if case .advanceJobs(let names, let time) = $0 { (names, time) } else { nil }
+      }
       $0.add(30, Self.secret) { if case .secret(let change) = $0 { change } else { nil } }
       $0.add(34, { .job($0.name, $0.change) }) {
         if case .job(let name, let change) = $0 { JobIntent(name: name, change: change) } else { nil }

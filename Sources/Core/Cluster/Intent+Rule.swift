@@ -104,6 +104,14 @@ extension Intent {
       ) { state, _ in
         state.advance(service, revision: revision, event)
       }
+    case .completeRollouts(let revisions):
+      IntentRule("rollouts completed: " + revisions.list { "\($0.service) to \($0.number)" }) { state, _ in
+        state.completeRollouts(to: revisions)
+      }
+    case .advanceJobs(let names, let time):
+      IntentRule("jobs \(names.list(\.description)): \(JobChange.advance(to: time).summary)") {
+        $0.advance(jobs: names, to: time, proposedAt: $1.wallClockMilliseconds)
+      }
     case .job(let name, let change):
       IntentRule(
         "job \(name): \(change.summary)", in: change.isRequest ? .stack(name.stack) : .cluster

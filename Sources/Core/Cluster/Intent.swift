@@ -64,6 +64,10 @@ public indirect enum Intent: Hashable, Sendable {
   /// The task has its slot's current anonymous volumes: see `SlotData`.
   case slotData(TaskID, formerNode: String?)
   case rollout(ServiceName, revision: UInt64, RolloutEvent)
+  /// `JobChange.advance` for many jobs, atomically.
+  case advanceJobs([ServiceName], to: Int64)
+  /// `RolloutEvent.completed` for many services, atomically.
+  case completeRollouts([ServiceRevision])
   /// The next step in the handovers of these routes of a service.
   case handOver(ServiceName, [KeptRoute])
   case database(DatabaseStep)

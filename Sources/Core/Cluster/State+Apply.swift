@@ -61,6 +61,21 @@ extension State {
     return .refused(reason)
   }
 
+  /// Takes a step for each item. If one is refused, none has an effect, and the controller decides again.
+  mutating func performAtomically<Item>(_ items: [Item], _ step: (inout State, Item) -> Outcome) -> Outcome {
+    let former = self
+    var result = Outcome.unchanged
+    for item in items {
+      let outcome = step(&self, item)
+      if outcome.isRefused {
+        self = former
+        return outcome
+      }
+      if outcome == .accepted { result = .accepted }
+    }
+    return result
+  }
+
   /// Positions of caches and databases, marks and places of volumes, searches that found nothing, elapsed times and
   /// released addresses stay out of the history.
   private mutating func record(_ proposal: Proposal, _ outcome: Outcome) {
@@ -75,6 +90,7 @@ extension State {
     if case .slotData = proposal.intent { return }
     if case .oneOff(.end) = proposal.intent { return }
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }
+    if case .advanceJobs = proposal.intent { return }
     // An export follows every change, and would triple the history.
     if case .clusterBackup = proposal.intent, proposal.isFromController { return }
     let note = proposal.intent.isPurge ? "" : noteOnReturnedJobs

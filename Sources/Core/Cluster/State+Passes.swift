@@ -97,7 +97,7 @@ extension Intent {
   /// Whether the intent may change tasks or the labels of their services.
   fileprivate var movesTasks: Bool {
     switch self {
-    case .deploy, .edit, .remove, .assign, .done, .failed, .job, .release, .handOver: true
+    case .deploy, .edit, .remove, .assign, .done, .failed, .job, .advanceJobs, .release, .handOver: true
     default: false
     }
   }

@@ -67,6 +67,7 @@ public struct Controllers: Hashable, Sendable {
       decideIngresses(input, &pass)
       decideNetwork(input, &pass)
       decideServices(input, &pass)
+      if input.state.featureLevel >= .joinsSteps { pass.joinSteps() }
       decideCaches(input, &pass)
       decideUpdateFlushes(input, &pass)
       decideCertificates(input, &pass)

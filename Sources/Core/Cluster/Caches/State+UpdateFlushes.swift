@@ -18,7 +18,9 @@ extension ServiceState {
 extension State {
   /// Notes the updates that an entry has begun, and marks the caches of the stacks whose updates it has finished.
   mutating func recordUpdateFlushes(since former: ServiceMap) {
-    for (name, service) in services where outdatesCaches(name, service, since: former[name]) {
+    let changed = services.filter { outdatesCaches($1, since: former[$0]) }.map(\.0)
+    let cachingStacks = Set(changed.isEmpty ? [] : services.keys.filter { isCache($0) }.map(\.stack))
+    for name in changed where cachingStacks.contains(name.stack) {
       services.update(name) { $0.unflushedUpdate = appliedIndex }
     }
     let updated = services.filter { $0.1.leadsToFlush }
@@ -36,13 +38,10 @@ extension State {
   }
 
   /// A restart keeps the template, and scaling keeps the revision too.
-  private func outdatesCaches(_ name: ServiceName, _ service: ServiceState, since former: ServiceState?)
-    -> Bool
-  {
+  private func outdatesCaches(_ service: ServiceState, since former: ServiceState?) -> Bool {
     guard let former, former.revision != service.revision, !service.isJob else { return false }
     return service.specification.flushesAfterUpdate
       && former.specification.template != service.specification.template
-      && services.keys.contains { $0.stack == name.stack && isCache($0) }
   }
 
   private func awaitsCommand(after name: ServiceName) -> Bool {

@@ -26,6 +26,11 @@ extension State {
     workloads.store(state, of: name)
     return .accepted
   }
+
+  /// Advances all of the jobs or none.
+  mutating func advance(jobs names: [ServiceName], to now: Int64, proposedAt time: Int64) -> Outcome {
+    performAtomically(names) { $0.change(job: $1, .advance(to: now), proposedAt: time) }
+  }
 }
 
 // MARK: Reading

@@ -180,9 +180,14 @@ extension ClusterNetwork {
       guard node.description.runsContainers || node.description.runsBalancer else { continue }
       nodes[name] = freeSubnet.map { AddressPool(subnet: $0) }
     }
-    serviceAddresses.removeAll { name, _ in !names.contains(name) }
+    // Both sets are looked up only, never iterated.
+    let kept = Set(names)
+    serviceAddresses.removeAll { name, _ in !kept.contains(name) }
+    var taken = Set(serviceAddresses.values)
     for name in names where !serviceAddresses.has(name) {
-      serviceAddresses[name] = servicePool.next(besides: serviceAddresses.values)
+      guard let address = servicePool.next(besides: taken) else { continue }
+      serviceAddresses[name] = address
+      taken.insert(address)
     }
   }
 

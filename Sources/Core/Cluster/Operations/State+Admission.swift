@@ -99,14 +99,13 @@ extension State {
     case .volume(.accept(let source, _)): return Applicant(resources: [.volume(source)])
     // The remedies of last resort, and the steps and cancellations of operations.
     case .takeOver, .release, .forget, .recovery, .database, .backup, .volume, .rollout, .assign, .done,
-      .failed,
-      .managerStep, .elapsed, .endDeployment, .adoption, .handOver:
+      .failed, .completeRollouts, .managerStep, .elapsed, .endDeployment, .adoption, .handOver:
       return nil
     // Declarations and facts. An operation that one of them makes pointless ends by itself.
     case .deploy, .remove, .scale, .rollBack, .rollBackStack, .restart, .oneOff, .label, .edit, .purge,
       .drain, .activate,
       .managers, .network, .secret, .certificate, .access, .job, .ingress, .register, .health, .shutdown,
-      .cachePositions, .flushCache, .slotData, .raise, .clusterBackup, .settings:
+      .advanceJobs, .cachePositions, .flushCache, .slotData, .raise, .clusterBackup, .settings:
       return nil
     }
   }

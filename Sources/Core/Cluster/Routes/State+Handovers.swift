@@ -87,7 +87,8 @@ extension Intent {
   /// Whether it may change a route, or a certificate that a route's label names.
   package var mayChangeRoutes: Bool {
     switch self {
-    case .deploy, .edit, .remove, .rollBack, .rollBackStack, .rollout, .secret(.create): true
+    case .deploy, .edit, .remove, .rollBack, .rollBackStack, .rollout, .completeRollouts, .secret(.create):
+      true
     default: false
     }
   }

@@ -3,13 +3,15 @@ extension State {
   /// that a stack from an earlier release stays deployable.
   func nameRefusal(of stack: Stack) -> String? {
     guard featureLevel >= .checksSwarmNames else { return nil }
-    let known = serviceNames
+    let known = Set(serviceNames)
+    // Neither Swarm nor DNS tells names apart by their case. The map is looked up only, never iterated.
+    let others = Dictionary(grouping: serviceNames.filter { $0.stack != stack.name }) {
+      $0.swarmName.lowercased()
+    }
     for service in stack.services.map(\.name) + stack.providedServices.map(\.name) {
       let name = ServiceName(stack: stack.name, service: service)
       guard !known.contains(name) else { continue }
-      // Neither Swarm nor DNS tells names apart by their case.
-      let key = name.swarmName.lowercased()
-      if let other = known.first(where: { $0.stack != stack.name && $0.swarmName.lowercased() == key }) {
+      if let other = others[name.swarmName.lowercased()]?.first {
         return "service \(name) would be called \(name.swarmName), like \(other); give it another name"
       }
     }

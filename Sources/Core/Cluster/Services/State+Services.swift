@@ -29,10 +29,8 @@ extension State {
     stacks.insertSorted(stack.name)
     let desired = Set(stack.services.map(\.name))
     let gone = services.keys.filter { $0.stack == stack.name && !desired.contains($0.service) }
-    for name in gone where services.updatedService(of: name) == nil { workloads.removeService(name) }
-    for service in stack.services {
-      workloads.deploy(service, as: ServiceName(stack: stack.name, service: service.name))
-    }
+    workloads.removeServices(gone.filter { services.updatedService(of: $0) == nil })
+    workloads.deployServices(of: stack)
     workloads.keepJobsRollbackTargets(ofStack: stack.name, after: before.0)
     workloads.repeatAwaitedJobs(of: stack, after: before.0)
     workloads.holdDependents(among: desired, of: stack.name, after: before.0)
@@ -90,7 +88,7 @@ extension State {
     storage.removeVolumes(ofStack: stack)
     heldStacks.removeAll { $0 == stack }
     holdOwners[stack] = nil
-    for name in services.keys where name.stack == stack { workloads.removeService(name) }
+    workloads.removeServices(services.keys.filter { $0.stack == stack })
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil
     lastUpdates.removeAll { $0.service.stack == stack }
@@ -232,6 +230,11 @@ extension State {
     recordVacancies(removed: removed, added: add)
     workloads.forgetUnusedRevisions(oneOffs: oneOffs, keeping: passwordGroups.flatMap(\.members))
     return .accepted
+  }
+
+  /// Completes all of the rollouts or none.
+  mutating func completeRollouts(to revisions: [ServiceRevision]) -> Outcome {
+    performAtomically(revisions) { $0.advance($1.service, revision: $1.number, .completed) }
   }
 
   mutating func advance(_ name: ServiceName, revision: UInt64, _ event: RolloutEvent) -> Outcome {

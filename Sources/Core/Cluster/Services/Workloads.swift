@@ -6,6 +6,13 @@ public struct Workloads {
   let log: LogContext
   let ingresses: IngressMap
 
+  /// Each change through `State.workloads` copies all services, so a stack's services share one.
+  mutating func deployServices(of stack: Stack) {
+    for service in stack.services {
+      deploy(service, as: ServiceName(stack: stack.name, service: service.name))
+    }
+  }
+
   mutating func deploy(_ service: Service, as name: ServiceName) {
     let former = services[name]
     defer { deployUpdateCommands(of: name, after: former) }
@@ -28,13 +35,16 @@ public struct Workloads {
     services[name] = state
   }
 
-  mutating func removeService(_ name: ServiceName) {
-    for job in UpdateCommands.Stage.allCases.map({ $0.job(of: name) })
-    where services.updatedService(of: job) != nil {
-      removeService(job)
-    }
-    services[name] = nil
-    tasks.removeAll { $1.service == name }
+  mutating func removeService(_ name: ServiceName) { removeServices([name]) }
+
+  /// Removes the services with their tasks and the jobs of their update commands.
+  mutating func removeServices(_ names: [ServiceName]) {
+    guard !names.isEmpty else { return }
+    let commands = names.flatMap { name in UpdateCommands.Stage.allCases.map { $0.job(of: name) } }
+    removeServices(commands.filter { services.updatedService(of: $0) != nil })
+    let removed = Set(names)
+    services.removeAll { name, _ in removed.contains(name) }
+    tasks.removeAll { removed.contains($1.service) }
   }
 
   mutating func finish(_ done: [TaskID], hasFailed: Bool) -> Outcome {
@@ -62,10 +72,14 @@ public struct Workloads {
   }
 
   mutating func forgetUnusedRevisions(oneOffs: TaskMap, keeping returns: [ServiceRevision]) {
+    guard services.values.contains(where: { $0.revisions.count > 2 }) else { return }
+    let running = (tasks.values + oneOffs.values).map {
+      ServiceRevision(service: $0.service, number: $0.revision)
+    }
+    // The map is looked up only, never iterated.
+    let needed = Dictionary(grouping: running + returns, by: \.service)
     for (name, service) in services where service.revisions.count > 2 {
-      let used =
-        (tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision)
-        + returns.filter { $0.service == name }.map(\.number)
+      let used = needed[name, default: []].map(\.number)
       let named = [service.revision, service.previousRevision, service.rollbackRevision]
       let unused = service.revisions.map(\.number).filter { !named.contains($0) && !used.contains($0) }
       guard !unused.isEmpty else { continue }

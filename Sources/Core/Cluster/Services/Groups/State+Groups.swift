@@ -140,7 +140,9 @@ extension State {
 
   private mutating func completeFinishedUpdates() {
     let finished = services.keys.filter { services[$0]?.isUnderWatch ?? false }
-    for name in finished.filter({ awaitedUpdate(of: $0) == nil }) {
+    // `awaitedUpdate` reads a whole group, and its members often finish in one entry.
+    let isAnyAwaited = !finished.isEmpty && services.keys.contains { isAwaited($0) }
+    for name in finished.filter({ !isAnyAwaited || awaitedUpdate(of: $0) == nil }) {
       services.update(name) {
         $0.rollout?.phase = .completed
         $0.rollout?.isFinished = false

@@ -17,8 +17,7 @@ extension Storage {
     switch intent {
     case .forget(let node) where !nodes.has(node): localVolumes.updateAll { $0.forget(node: node) }
     case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .rollBack, .rollBackStack,
-      .volume, .oneOff,
-      .label, .endDeployment, .handOver, .adoption:
+      .completeRollouts, .advanceJobs, .volume, .oneOff, .label, .endDeployment, .handOver, .adoption:
       break
     default: return
     }

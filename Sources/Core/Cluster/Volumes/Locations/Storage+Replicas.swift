@@ -180,7 +180,8 @@ extension Intent {
   var mayChangeReplicaPlacements: Bool {
     switch self {
     case .deploy, .edit, .remove, .scale, .rollout, .rollBack, .rollBackStack, .label, .forget, .job,
-      .handOver, .endDeployment, .volume(.endSearches), .volume(.accept), .volume(.shared):
+      .completeRollouts, .advanceJobs, .handOver, .endDeployment, .volume(.endSearches), .volume(.accept),
+      .volume(.shared):
       true
     default: false
     }
