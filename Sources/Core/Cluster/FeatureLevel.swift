@@ -61,6 +61,8 @@ extension FeatureLevel {
   static let restoresOpenSegments = FeatureLevel(rawValue: 13)
   /// Every leader reads `TaskReport.awaitsOwnCheck`, so a node may report a task as ready after an early check.
   public static let checksEarly = FeatureLevel(rawValue: 13)
+  /// One entry can store the first keys of many certificates: `Intent.prepareCertificates`.
+  static let preparesCertificatesTogether = FeatureLevel(rawValue: 13)
   /// A database can have a `ClientScope`.
   public static let scopesDatabaseClients = FeatureLevel(rawValue: 13)
   /// The rollback of a major upgrade replaces the stack's tasks and flushes its caches, as a restore does.
@@ -98,6 +100,7 @@ extension Intent {
     case .edit(let edit) where edit.hasReplicaOrigin: .keepsManualScales
     case .deploy(let stack) where stack.databases.contains(where: { $0.clientScope != nil }):
       .scopesDatabaseClients
+    case .prepareCertificates: .preparesCertificatesTogether
     case .secret(.withdraw): .withdrawsUploads
     case .volume(.shared): .sharesVolumes
     case .backup(_, .begin(let request)) where request.source?.includesFiles ?? false: .sharesVolumes

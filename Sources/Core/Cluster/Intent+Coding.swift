@@ -109,6 +109,9 @@ extension Intent: WireRecord {
       $0.add(111, at: 1, 2, Self.handOver) {
         if case .handOver(let service, let routes) = $0 { (service, routes) } else { nil }
       }
+      $0.add(112, at: 1, Self.prepareCertificates) {
+        if case .prepareCertificates(let keys) = $0 { keys } else { nil }
+      }
       $0.add(120, Self.oneOff) { if case .oneOff(let change) = $0 { change } else { nil } }
       $0.add(130, Self.edit) { if case .edit(let edit) = $0 { edit } else { nil } }
       $0.add(135, Self.volume) { if case .volume(let change) = $0 { change } else { nil } }

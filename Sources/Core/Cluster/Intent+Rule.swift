@@ -125,6 +125,10 @@ extension Intent {
         "certificate \(name): \(change.summary)",
         in: change == .renew ? .stack(String(name.prefix { $0 != "/" })) : .cluster
       ) { $0.tls.change(certificate: name, change, time: $1.wallClockMilliseconds) }
+    case .prepareCertificates(let keys):
+      IntentRule("create the accounts and self-signed certificates of \(keys.count) hosts") {
+        $0.tls.prepare(keys, time: $1.wallClockMilliseconds)
+      }
     case .ingress(let stack, let change):
       IntentRule(
         "ingress \(stack): \(change.summary)", in: change.isRequest ? .stack(stack) : .cluster

@@ -39,6 +39,8 @@ public indirect enum Intent: Hashable, Sendable {
   case secret(SecretChange)
   /// An operator's request, or a step of an order. The name is `stack/name`.
   case certificate(String, CertificateChange)
+  /// `CertificateChange.prepare` for many certificates.
+  case prepareCertificates([FirstKeys])
   case access(AccessChange)
   /// An operator's request, or a step of the leader.
   case job(ServiceName, JobChange)

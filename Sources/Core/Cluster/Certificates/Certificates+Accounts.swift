@@ -4,8 +4,8 @@
 extension Certificates {
   /// `keys` with the account that the cluster already has for the certificate's issuer and contact, if any.
   func sharingAccount(_ keys: CertificateKeys, with certificate: CertificateState) -> CertificateKeys {
-    guard log.level >= .sharesACMEAccounts else { return keys }
-    let holders = certificates.values.filter {
+    guard log.level >= .sharesACMEAccounts, certificate.needsAccount else { return keys }
+    let holders = certificates.values.lazy.filter {
       !$0.needsAccount && $0.specification.hasAccount(of: certificate.specification)
     }
     // Earlier versions made an account for each certificate. The issuer has accepted those that have had an order.

@@ -105,7 +105,8 @@ extension State {
     case .deploy, .remove, .scale, .rollBack, .rollBackStack, .restart, .oneOff, .label, .edit, .purge,
       .drain, .activate,
       .managers, .network, .secret, .certificate, .access, .job, .ingress, .register, .health, .shutdown,
-      .advanceJobs, .cachePositions, .flushCache, .slotData, .raise, .clusterBackup, .settings:
+      .advanceJobs, .cachePositions, .flushCache, .slotData, .raise, .clusterBackup, .settings,
+      .prepareCertificates:
       return nil
     }
   }

@@ -11,6 +11,10 @@ extension Certificates {
     certificates.removeAll {
       $1.stack == stack && $1.isStandIn && $1.issued?.notAfterMilliseconds ?? .max < time
     }
+    // The routes' certificates before this change, by host. They are looked up only, never iterated.
+    let formerCertificates = Dictionary(
+      certificates.values.filter(\.isForRoute).map { ($0.specification.name, $0) }
+    ) { first, _ in first }
     for host in certificates.routedHosts(of: services, inStack: stack) where host.settings.pair.isEmpty {
       let name = host.certificateName
       let entry = declared.best(for: host)
@@ -34,9 +38,7 @@ extension Certificates {
         certificate.pair = trusted[host.host]
       }
       // A proxy in front may accept the former stack's self-signed certificate, but needs a handshake.
-      if certificate.pair == nil, log.level >= .handsOverRoutes,
-        let former = certificates.values.first(where: { $0.specification.name == host.host && $0.isForRoute }
-        ),
+      if certificate.pair == nil, log.level >= .handsOverRoutes, let former = formerCertificates[host.host],
         former.leaf != nil, former.issued == nil
       {
         certificate.pair = former.pair

@@ -99,6 +99,7 @@ extension ClusterSimulation {
     daemon.results.removeAll { !open.contains($0.order) }
     issuer?.daemons[index] = daemon
     for (_, intent) in daemon.results { submit(intent, to: index) }
+    var made: [FirstKeys] = []
     for certificate in view.state.certificates.values where view.leadership.isLeader {
       if let awaited = certificate.awaitedChallenge,
         unanswered(awaited.domains, of: certificate).isEmpty
@@ -110,8 +111,9 @@ extension ClusterSimulation {
       let keys = CertificateKeys(
         accountKey: SecretContent([1]), thumbprint: "account-\(issuer?.keysMade ?? 0)",
         bundle: bundle(serial: 0, for: certificate, on: index))
-      submit(.certificate(certificate.name, .prepare(keys)), to: index)
+      made.append(FirstKeys(certificate: certificate.name, keys: keys))
     }
+    for intent in view.state.intents(storing: made) { submit(intent, to: index) }
   }
 
   private mutating func place(_ work: CertificateOrders.Work) {
