@@ -12,6 +12,9 @@ package struct IdleRecord: Hashable, Sendable {
   /// an asynchronous commit is flushed within 0.6 s.
   static let marginMilliseconds: Int64 = 3_000
 
+  /// `XLOG_BLCKSZ`.
+  private static let pageBytes: UInt64 = 8_192
+
   package var timeline: UInt64
   package var position: LSN
   /// The time since 1970, by the primary's clock, as the times of commits are.
@@ -29,6 +32,10 @@ package struct IdleRecord: Hashable, Sendable {
   }
 
   var text: String { "\(timeline) \(position) \(milliseconds)\n" }
+
+  /// Whether a replay can end exactly at the position. Postgres flushes up to the end of a WAL record, or up to a
+  /// page boundary, which may lie inside a WAL record.
+  var endsWALRecord: Bool { position.rawValue % Self.pageBytes != 0 }
 
   /// Whether this record covers both more WAL and a later time.
   func isLater(than other: IdleRecord) -> Bool {
@@ -48,6 +55,16 @@ package struct IdleRecord: Hashable, Sendable {
       let fork = forkPosition(of: timeline, history: history)
     else { return false }
     return position <= min(end, fork)
+  }
+
+  /// Whether a recovery has certainly ended before WAL that the repository had when this record was stored. WAL that
+  /// a failover has left behind does not count.
+  ///
+  /// - Parameter history: the history file of the timeline that the recovery has begun.
+  package func isMissed(byReplayTo end: LSN, history: String) -> Bool {
+    guard endsWALRecord, let fork = forkPosition(of: timeline, history: history) else { return false }
+    // A fork at the replay's end is the recovery's own.
+    return end < position && end <= fork
   }
 }
 

@@ -88,9 +88,14 @@ struct IdleRecorder: Sendable {
         commitsDueAt = dueAt
       } else {
         try await storeOpenSegment(upTo: end.position, of: history, with: tool)
-        try await store(end, with: tool)
-        stored = end
-        sampleDueAt = dueAt
+        if end.endsWALRecord {
+          try await store(end, with: tool)
+          stored = end
+          sampleDueAt = dueAt
+        } else {
+          // No replay of the copy may reach this position. Postgres flushes the rest within 15 s.
+          dueAt = began + Self.retryInterval
+        }
         commitsDueAt = dueAt
       }
       failure = nil
