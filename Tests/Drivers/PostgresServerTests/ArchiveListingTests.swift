@@ -79,6 +79,23 @@ struct ArchiveListingTests {
     #expect(!record.isReached(byReplayTo: LSN(0x200_0000), on: 1, history: history))
   }
 
+  @Test(
+    "a recovery misses a record only if it ends before WAL of its own history",
+    arguments: [
+      ("2 0/5000100 1", 0x500_0000, true), ("2 0/5000100 1", 0x500_0100, false),
+      // The position may lie inside a WAL record.
+      ("2 0/5002000 1", 0x500_1F00, false),
+      // The successor has stored only its history file.
+      ("1 0/3000400 1", 0x300_0000, true), ("1 0/3000600 1", 0x300_0000, true),
+      // The failover has left this WAL behind.
+      ("1 0/6000100 1", 0x500_0000, false),
+    ] as [(String, UInt64, Bool)])
+  func missedRecord(text: String, end: UInt64, isMissed: Bool) throws {
+    let record = try #require(IdleRecord(text: text))
+    let history = "1\t0/3000500\tno target\n2\t\(LSN(end))\tno target\n"
+    #expect(record.isMissed(byReplayTo: LSN(end), history: history) == isMissed)
+  }
+
   @Test("a replaced primary's segment does not stand in for its successor's missing one")
   func idleRecoveryBeyondFork() throws {
     let record = try #require(IdleRecord(text: "2 0/4000000 1"))

@@ -116,6 +116,23 @@ extension RealServers {
       }
     }
 
+    @Test(
+      "a damaged or unreadable copy of the open segment fails a drill, but not a restore that does not need it",
+      arguments: [true, false])
+    func damagedOpenSegment(isReadable: Bool) async throws {
+      try await BackedUpNode.run { site in
+        let archive = site.repository + "/shop/archive/shop-1"
+        let version = try #require(Directory.names(in: archive).first { $0.hasSuffix("-1") })
+        // With this server's `archive_timeout` of a minute, the primary does not replace the file.
+        try DurableFile.write(
+          "damaged", to: "\(archive)/\(version)/tercet.open", mode: isReadable ? 0o644 : 0)
+        try site.note("one")
+        try await site.fail(BackupRequest(.drill), saying: "tercet.open is damaged or unreadable")
+        try await site.succeed(.restore())
+        #expect(try site.notes == ["one"])
+      }
+    }
+
     @Test("the end of the WAL stands in for a volume's later time, with a warning")
     func timeBeyondWAL() async throws {
       try await BackedUpNode.run { site in

@@ -108,6 +108,8 @@ def test_open_segment(site):
     # The backup that follows a promotion closes the segment.
     within(120, "b has made a backup", lambda: state()["lastGoodBackup"]["node"] == "b", interval=1)
     wait_past_backups()
+    # A failed copy names the time of this segment's last commit.
+    close_segment()
     segment = open_segment()
     note("two")
     between = now()
@@ -122,11 +124,21 @@ def test_open_segment(site):
     check_copy("one", "two", options=("--to", between))
     check_copy("one", "two", "three", options=("--to", after))
     (file,) = site.repository.glob("*/archive/*/*/tercet.open")
-    file.write_bytes(b"damaged")
     # The primary would replace the file.
     file.parent.chmod(0o500)
-    check("tercet.open is damaged" in copy("--repository", str(site.repository)), "damage is reported")
-    check_notes(STAGING, "zero", "one")
+
+    def refusal(words, *options):
+        text = copy("--repository", str(site.repository), *options, exit_code=1)
+        check(words in text, f"the copy fails and says '{words}'")
+        return text
+
+    file.unlink()
+    refusal("tercet.open is missing")
+    file.write_bytes(b"damaged")
+    refusal("tercet.open is damaged", "--to", after)
+    (remedy,) = set(re.findall(r"restores with `--to '?([^'`]+)", refusal("tercet.open is damaged")))
+    check_notes(STAGING, "zero", "one", "two", "three")
+    check_copy("one", options=("--to", remedy))
     wait_for_code("backup_archive_failed", 90)
     file.parent.chmod(0o700)
     wait_for_end("backup_archive_failed", 60)

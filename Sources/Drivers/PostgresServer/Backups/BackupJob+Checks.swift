@@ -68,11 +68,16 @@ extension BackupJob {
     let reached = try connection.query(
       "SELECT pg_walfile_name(pg_last_wal_replay_lsn() + 1)", within: .seconds(30)
     ).first?[0]
-    let remedy = "what comes before restores with `--to \(lastCommit.map { "'\($0)'" } ?? "backup")`"
+    let remedy = replay.remedy
     if let reached, let last = stanza?.lastSegment, reached.dropFirst(8) < last.dropFirst(8) {
       throw BackupError(
         "the WAL after backup \(backup.label) has a gap or is damaged at segment \(reached.dropFirst(8)); \(remedy)",
         .damaged)
+    }
+    // The test commit follows every commit that the run has to restore.
+    if try TestCommit(token: work.token).stage(on: connection) != nil { return (lastCommit, nil) }
+    if let shortfall = replay.shortfall {
+      throw BackupError("the newest commits cannot be restored: \(shortfall); \(remedy)", .damaged)
     }
     // An earlier stanza ends where its history did.
     guard backup.stanza == pgBackRest.settings.stanza, let proof else { return (lastCommit, nil) }
@@ -80,7 +85,6 @@ extension BackupJob {
     case .unavailable(let reason):
       return (lastCommit, "later commits may be missing: \(reason)")
     case .testCommit(let failure):
-      guard try TestCommit(token: work.token).stage(on: connection) == nil else { return (lastCommit, nil) }
       throw BackupError(
         "the archive lacks the primary's newest commits; \(remedy); "
           + (failure ?? "`tercet status` shows why WAL is not archived"))

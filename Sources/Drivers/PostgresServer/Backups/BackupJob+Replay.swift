@@ -11,6 +11,13 @@ extension BackupJob {
     /// Whether the replay had no target before the end of the WAL.
     var isToEnd = false
     var lastCommit: String?
+    /// Why a replay to the end of the WAL lacks commits that the repository has had; nil if nothing shows that.
+    var shortfall: FailureText?
+
+    /// The advice for a replay that has ended too early.
+    var remedy: String {
+      "what comes before restores with `--to \(lastCommit.map { "'\($0)'" } ?? "backup")`"
+    }
   }
 
   /// Restores the backup's files, and replays its WAL.
@@ -37,11 +44,20 @@ extension BackupJob {
   ) async throws -> Replay {
     let target = RecoveryTarget(work.request)
     // The record is read before the WAL, so that the WAL that it refers to is there.
-    let idle = try await idleRecord(after: backup, preferring: source)
-    let fetcher = try await fetcher(after: backup, for: scratch)
+    let stored = try await pgBackRest.idleRecord(of: backup.stanza, archive: backup.archive)
+    let idle =
+      source ?? stored.flatMap { $0.milliseconds >= work.request.targetMilliseconds ?? .max ? $0 : nil }
+    let copy = try await openSegment(after: backup, for: scratch)
+    let fetcher = try fetcher(after: backup, for: scratch, endingWith: copy)
     defer { fetcher.stop() }
     func run(to target: RecoveryTarget, fetchingWith fetch: String) async throws -> Replay? {
-      try await replay(backup, in: scratch, to: target, fetchingWith: fetch, tools)
+      guard var result = try await replay(backup, in: scratch, to: target, fetchingWith: fetch, tools) else {
+        return nil
+      }
+      if result.isToEnd, let copy {
+        result.shortfall = try shortfall(of: result.server, in: scratch, before: stored, with: copy)
+      }
+      return result
     }
     var result = try await run(to: target, fetchingWith: fetcher.command)
     if result == nil, let position = await positionOfLaterTablespace(scratch, tools) {
@@ -63,6 +79,9 @@ extension BackupJob {
       whole.isToEnd = false
       return whole
     }
+    if let shortfall = whole.shortfall {
+      throw BackupError("the archived WAL ends before that time: \(shortfall); \(whole.remedy)", .damaged)
+    }
     guard mayEndEarly else { throw failure }
     try scratch.warn("its archive ends before the volume's backup began, so it may be older than the files")
     return whole
@@ -74,7 +93,8 @@ extension BackupJob {
   private func replayWAL(
     after backup: BackupCatalog.Backup, toCommitAt time: String?, in scratch: ScratchServer, _ tools: Tools
   ) async throws -> Replay {
-    let fetcher = try await fetcher(after: backup, for: scratch)
+    let copy = try await openSegment(after: backup, for: scratch)
+    let fetcher = try fetcher(after: backup, for: scratch, endingWith: copy)
     defer { fetcher.stop() }
     var target = RecoveryTarget.endOfBackup
     if let time {
@@ -113,16 +133,47 @@ extension BackupJob {
     work.hasSourceServer && backup.stanza == pgBackRest.settings.stanza
   }
 
-  private func fetcher(after backup: BackupCatalog.Backup, for scratch: ScratchServer) async throws
-    -> WALFetcher
+  /// The repository's copy of the open segment; nil if the source's server has that WAL.
+  private func openSegment(after backup: BackupCatalog.Backup, for scratch: ScratchServer) async throws
+    -> OpenSegment.Copy?
   {
+    guard !readsSourceServer(after: backup) else { return nil }
+    let copy = try await OpenSegment.fetch(of: backup.stanza, for: scratch, with: pgBackRest)
+    // A drill's test commit closes the segment, so the replay would not show the damage.
+    if case .damaged(let damage) = copy, work.request.kind == .drill, work.request.point == nil,
+      backup.stanza == pgBackRest.settings.stanza
+    {
+      throw BackupError(
+        """
+        \(damage); check the repository's storage. Delete the file unless the primary replaces it within a \
+        minute, and run `tercet backup verify \(work.database)`
+        """)
+    }
+    return copy
+  }
+
+  private func fetcher(
+    after backup: BackupCatalog.Backup, for scratch: ScratchServer, endingWith copy: OpenSegment.Copy?
+  ) throws -> WALFetcher {
     let tail: String? =
-      if readsSourceServer(after: backup) {
-        directory.data + "/pg_wal"
-      } else {
-        try await OpenSegment.fetch(of: backup.stanza, for: scratch, with: pgBackRest)
+      switch copy {
+      case nil: directory.data + "/pg_wal"
+      case .intact(let unpacked): unpacked
+      case .missing, .damaged: nil
       }
     return try WALFetcher(pgBackRest, after: backup, for: scratch, tail: tail)
+  }
+
+  /// The value of `Replay.shortfall`. The stored record shows how much WAL the repository has had.
+  private func shortfall(
+    of server: ServerProcess, in scratch: ScratchServer, before record: IdleRecord?,
+    with copy: OpenSegment.Copy
+  ) throws -> FailureText? {
+    let damage: FailureText? = if case .damaged(let text) = copy { text } else { nil }
+    // Without a record, a damaged copy may hold any commits.
+    guard let record, let end = try endOfReplay(server, in: scratch) else { return damage }
+    guard record.isMissed(byReplayTo: end.position, history: end.history) else { return nil }
+    return damage ?? "the archive's last WAL segment or its \(OpenSegment.fileName) is missing or incomplete"
   }
 
   // MARK: Times after the last commit
@@ -163,17 +214,16 @@ extension BackupJob {
       settings.probeConnection(to: upstream) + [("dbname", "postgres")], within: .seconds(5))
   }
 
-  /// A record that covers the target time; nil if there is none.
-  private func idleRecord(after backup: BackupCatalog.Backup, preferring source: IdleRecord?) async throws
-    -> IdleRecord?
-  {
-    guard source == nil, let time = work.request.targetMilliseconds else { return source }
-    let stored = try await pgBackRest.idleRecord(of: backup.stanza, archive: backup.archive)
-    return stored.flatMap { $0.milliseconds >= time ? $0 : nil }
-  }
-
   private func hasReached(_ record: IdleRecord, _ server: ServerProcess, in scratch: ScratchServer) throws
     -> Bool
+  {
+    guard let end = try endOfReplay(server, in: scratch) else { return false }
+    return record.isReached(byReplayTo: end.position, on: end.timeline, history: end.history)
+  }
+
+  /// The end of the last replayed record, its timeline, and the history file of the timeline that the server has begun.
+  private func endOfReplay(_ server: ServerProcess, in scratch: ScratchServer) throws
+    -> (position: LSN, timeline: UInt64, history: String)?
   {
     // The last checkpoint is the one that has ended the recovery.
     let row = try scratch.session.connect(to: server).query(
@@ -182,9 +232,8 @@ extension BackupJob {
     ).first
     guard let end = row?[0].flatMap({ LSN($0) }), let replayed = row?[1].flatMap({ UInt64($0) }),
       let timeline = row?[2].flatMap({ UInt64($0) })
-    else { return false }
-    let history = WALFiles(in: scratch.data).history(of: timeline)
-    return record.isReached(byReplayTo: end, on: replayed, history: history)
+    else { return nil }
+    return (end, replayed, WALFiles(in: scratch.data).history(of: timeline))
   }
 
   // MARK: One start of the scratch server

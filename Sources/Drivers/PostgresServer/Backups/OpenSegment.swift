@@ -12,6 +12,19 @@ enum OpenSegment {
   /// Each copy repeats the one before, so a segment with more WAL is closed instead.
   static let largestBytes: UInt64 = 4 << 20
 
+  /// The result of reading the copy from the repository.
+  enum Copy: Equatable {
+    /// The segment is unpacked in this directory.
+    case intact(directory: String)
+    case missing
+    /// The text names the file and the cause.
+    case damaged(FailureText)
+
+    fileprivate init(cause: FailureText) {
+      self = .damaged("the archive's \(fileName) is damaged or unreadable (\(cause))")
+    }
+  }
+
   /// Packs a segment as the servers' user, and returns the path of the archive.
   ///
   /// - Parameters:
@@ -36,23 +49,20 @@ enum OpenSegment {
     return archive
   }
 
-  /// Unpacks the copy beside restored data, and returns its directory; nil if the repository has no intact copy.
+  /// Unpacks the copy beside restored data. Only the replay shows whether a damaged copy is needed.
   ///
   /// Call it before the replay. A later copy may be of a segment that the replay does not reach.
-  static func fetch(of stanza: String, for scratch: ScratchServer, with tool: PgBackRest) async throws
-    -> String?
+  static func fetch(of stanza: String, for scratch: ScratchServer, with tool: PgBackRest) async throws -> Copy
   {
-    let directory = scratch.openSegment
-    switch try await unpack(of: stanza, for: scratch.data, into: directory, with: tool) {
-    case .intact: return directory
-    case .missing: return nil
-    case .damaged:
-      // A full disk looks the same.
-      try scratch.watchRoom()
-      try scratch.warn(
-        "its archive's \(fileName) is damaged, so commits after the last WAL segment are missing")
-      return nil
+    let copy: Copy
+    do {
+      copy = try await unpack(of: stanza, for: scratch.data, into: scratch.openSegment, with: tool)
+    } catch let error as BackupError {
+      copy = Copy(cause: error.text)
     }
+    // A full disk looks like damage.
+    if case .damaged = copy { try scratch.watchRoom() }
+    return copy
   }
 
   /// Whether the copy has other WAL before a position than the server has. False if that cannot be told.
@@ -64,8 +74,8 @@ enum OpenSegment {
     // The next comparison overwrites what is left.
     defer { try? Directory.remove(directory) }
     let name = history.name(ofSegment: end.rawValue / history.segmentBytes)
-    let state = try await unpack(of: tool.settings.stanza ?? "", for: data, into: directory, with: tool)
-    guard state == .intact, FileState(directory + "/" + name) != nil else { return false }
+    let copy = try await unpack(of: tool.settings.stanza ?? "", for: data, into: directory, with: tool)
+    guard case .intact = copy, FileState(directory + "/" + name) != nil else { return false }
     do {
       let limit = "--bytes=\(end.rawValue % history.segmentBytes)"
       try await tool.runUtility("cmp", [limit, directory + "/" + name, "\(data)/pg_wal/\(name)"])
@@ -75,23 +85,21 @@ enum OpenSegment {
     }
   }
 
-  private enum Condition { case intact, missing, damaged }
-
   private static func unpack(
     of stanza: String, for data: String, into directory: String, with tool: PgBackRest
   )
-    async throws -> Condition
+    async throws -> Copy
   {
     let archive = directory + "/" + fileName
     try Directory.make(directory, mode: 0o700, owner: tool.owner)
     do {
       guard try await tool.fetch(fileName, of: stanza, for: data, to: archive) else { return .missing }
       try await tool.runUtility("tar", ["--extract", "--gzip", "--file", archive, "--directory", directory])
-      return .intact
+      return .intact(directory: directory)
     } catch let error as BackupError where error.cause.isDamage {
-      return .damaged
-    } catch PostgresError.toolFailed(_, .exited, _) {
-      return .damaged
+      return Copy(cause: error.text)
+    } catch PostgresError.toolFailed(_, .exited, let message) {
+      return Copy(cause: "\(quoting: message)")
     }
   }
 }
