@@ -73,7 +73,7 @@ extension Action {
   /// Whether logging each occurrence would flood the log.
   package var isFrequent: Bool {
     switch self {
-    case .cache: true
+    case .cache, .checkTask: true
     case .fetchImage(let image): image.source == .local
     case .database(let action): action.step == .maintain(.tuneTables)
     default: false
