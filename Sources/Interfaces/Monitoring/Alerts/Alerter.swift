@@ -31,9 +31,9 @@ actor Alerter {
     let now = wallClock()
     hasQuorum = reader.isCurrent
     isLeader = reader.isCurrent && reader.view.leadership.isLeader
-    let redactor = telemetry.redactor
+    let telemetry = telemetry
     let opened = watch.evaluate(reader, nodes: nodes, answering: answering, at: now) {
-      redactor.apply(to: $0)
+      telemetry.redactor.apply(to: $0)
     }
     for alert in opened {
       logger.warning("alert: \(alert.summary)", metadata: ["kind": "\(alert.kind)", "id": "\(alert.id)"])

@@ -16,6 +16,15 @@ package final class Telemetry: Sendable {
     let traces: ExportQueue
   }
 
+  /// The secrets of one state.
+  private struct Learned {
+    var index: UInt64 = 0
+    var secrets: KnownSecrets?
+    var services = ServiceMap()
+    /// Nil until it is needed: a deploy changes the services many times.
+    var redactor: Redactor?
+  }
+
   let receivers: Receivers
   let node: MonitoredNode
   let registry: MetricsRegistry
@@ -26,7 +35,7 @@ package final class Telemetry: Sendable {
   private let tracer = InMemoryTracer(
     idGenerator: .init(nextTraceID: { randomHex(bytes: 16) }, nextSpanID: { randomHex(bytes: 8) }),
     recordInjections: false, recordExtractions: false)
-  private let redaction: Mutex<(redactor: Redactor, secrets: KnownSecrets?, index: UInt64)>
+  private let redaction: Mutex<Learned>
 
   package init(_ receivers: Receivers, node: MonitoredNode, registry: MetricsRegistry) {
     let instruments = Instruments(registry)
@@ -45,26 +54,41 @@ package final class Telemetry: Sendable {
         ("service.name", "tercetd"), ("service.version", Release.version),
         ("service.instance.id", "\(node.cluster)/\(node.name)"),
       ] + node.attributes)
-    redaction = Mutex((Redactor(receivers.secrets), nil, 0))
+    redaction = Mutex(Learned())
   }
 
-  var redactor: Redactor { redaction.withLock { $0.redactor } }
+  /// Masks the secrets of the newest state that was learned. The first use after a change reads all variables.
+  var redactor: Redactor {
+    let known = redaction.withLock { $0 }
+    if let redactor = known.redactor { return redactor }
+    // Not under the lock: the manager's loop takes it too.
+    let redactor = makeRedactor(for: known)
+    redaction.withLock { if $0.index == known.index { $0.redactor = redactor } }
+    return redactor
+  }
 
   /// Learns the secrets of a newer state.
   func learnSecrets(of state: State) {
-    let secrets = KnownSecrets(state)
     let known = redaction.withLock { $0 }
-    guard known.index < state.appliedIndex, known.secrets != secrets else { return }
-    let pushURLs = state.services.values.flatMap {
+    guard known.index < state.appliedIndex, case let secrets = KnownSecrets(state), known.secrets != secrets
+    else { return }
+    var learned = Learned(index: state.appliedIndex, secrets: secrets, services: state.services)
+    // With a collector every log line needs the redactor, and the manager's loop should not have to make it.
+    if queues != nil { learned.redactor = makeRedactor(for: learned) }
+    redaction.withLock { if $0.index <= learned.index { $0 = learned } }
+  }
+
+  private func makeRedactor(for learned: Learned) -> Redactor {
+    let pushURLs = learned.services.values.flatMap {
       MonitoringLabels($0.specification.labels).checks.compactMap(\.pushURL)
     }
-    // Not under the lock: the manager's loop takes it for each log line.
-    let redactor = Redactor(receivers.secrets + pushURLs + secrets.values())
-    redaction.withLock { if $0.index <= state.appliedIndex { $0 = (redactor, secrets, state.appliedIndex) } }
+    return Redactor(receivers.secrets + pushURLs + (learned.secrets?.values() ?? []))
   }
 
   /// A `FailureText` for the daemon's log.
-  package func disclose(_ text: String) -> String { FailureText(text).disclosed(maskedBy: redactor) }
+  package func disclose(_ text: String) -> String {
+    text.utf8.contains(FailureText.leadingByte) ? FailureText(text).disclosed(maskedBy: redactor) : text
+  }
 
   // MARK: Logs
 
