@@ -35,6 +35,8 @@ enum JSON: Equatable, Sendable {
     get { if case .object(let members) = self { members[key] } else { nil } }
     set {
       guard case .object(var members) = self else { return }
+      // With a second reference, the dictionary would be copied for each member that is set.
+      self = .null
       members[key] = newValue
       self = .object(members)
     }

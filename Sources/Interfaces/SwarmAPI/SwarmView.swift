@@ -21,6 +21,7 @@ struct SwarmView {
   static let imageLabel = "com.docker.stack.image"
 
   let view: ClusterView
+  let index: ViewIndex
   /// The client's name in the history, or the reason why it may only read.
   var author: Result<String, APIError> = .failure(.readOnly)
   /// See `Peer.user`.
@@ -33,7 +34,10 @@ struct SwarmView {
   var resolvedDigest: String?
   var state: State { view.state }
 
-  init(_ view: ClusterView) { self.view = view }
+  init(_ view: ClusterView) {
+    self.view = view
+    index = ViewIndex(view)
+  }
 
   func answer(_ route: Route, _ request: APIRequest, body: JSON?) throws(APIError) -> Answer {
     switch route {
@@ -169,8 +173,14 @@ struct SwarmView {
 
   /// The time of a log entry; for one older than the history, the time of the oldest record.
   func timestamp(_ index: Index) -> String {
-    Self.timestamp(
-      milliseconds: state.history.intents.first { $0.index >= index }?.wallClockMilliseconds ?? 0)
+    let records = state.history.intents
+    var low = records.startIndex
+    var high = records.endIndex
+    while low < high {
+      let middle = low + (high - low) / 2
+      if records[middle].index < index { low = middle + 1 } else { high = middle }
+    }
+    return Self.timestamp(milliseconds: low < records.endIndex ? records[low].wallClockMilliseconds : 0)
   }
 
   static func timestamp(milliseconds: Int64) -> String {

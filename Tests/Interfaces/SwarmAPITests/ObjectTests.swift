@@ -43,6 +43,23 @@ import Timing
     #expect(try scene.get(target).values(path[...]).joined(separator: " ") == expected)
   }
 
+  @Test("an entry has the time of the first record that is not older")
+  func timestamps() {
+    var view = scene.view
+    let start = view.state.appliedIndex
+    for second in 1...2 {
+      let proposal = Proposal(
+        request: nil, origin: "test", wallClockMilliseconds: 86_400_000 + Int64(second) * 1_000,
+        intent: .remove(stack: second == 1 ? "shop" : "ops"))
+      _ = view.state.apply(proposal, at: view.state.appliedIndex + 1)
+    }
+    let swarm = SwarmView(view)
+    #expect(swarm.timestamp(0) == "1970-01-02T00:00:00Z")
+    #expect(swarm.timestamp(start + 1) == "1970-01-02T00:00:01Z")
+    #expect(swarm.timestamp(start + 2) == "1970-01-02T00:00:02Z")
+    #expect(swarm.timestamp(start + 4) == "1970-01-01T00:00:00Z")
+  }
+
   @Test("a service and its tasks have their one address on each of their networks")
   func addresses() throws {
     let network = try #require(scene.view.state.network)

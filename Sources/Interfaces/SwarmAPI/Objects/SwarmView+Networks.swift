@@ -8,12 +8,7 @@ extension SwarmView {
   /// Stands for the ports that every node publishes. Tools expect it, and no task is on it.
   static let ingress = "ingress"
 
-  /// The networks that were created, those of services, and those that tasks of earlier revisions are still attached to.
-  var networkNames: [String] {
-    let desired = state.services.flatMap { $1.specification.template.networks(inStack: $0.stack) }
-    let attached: [String] = state.network?.attachments.values.flatMap(\.networks) ?? []
-    return Set(state.createdNetworks + desired + attached).sorted()
-  }
+  var networkNames: [String] { index.networks.names }
 
   /// A prefix of an ID needs the 12 characters that `docker network ls` shows: a shorter one may mean a local network.
   func network(_ text: String) -> String? {
@@ -23,7 +18,7 @@ extension SwarmView {
   /// False if a stack has a network of that name.
   func isIngress(_ text: String) -> Bool {
     (text == Self.ingress || text.count >= 12 && id(.networks, Self.ingress).hasPrefix(text))
-      && !networkNames.contains(Self.ingress)
+      && !index.networks.hidesIngress
   }
 
   func networks(_ request: APIRequest) throws(APIError) -> Answer {
@@ -44,9 +39,9 @@ extension SwarmView {
 
   /// A stack's network is internal from its creation until its first service declares that.
   func isInternal(network name: String) -> Bool {
-    if state.internalNetworks.contains(name) { return true }
+    if index.networks.internalNames.contains(name) { return true }
     let written = WrittenDocument(state.record(of: .network(name))?.document)?.specification
-    return written?["Internal"] == .bool(true) && state.services.onNetwork(name).isEmpty
+    return written?["Internal"] == .bool(true) && !index.networks.ofServices.contains(name)
   }
 
   /// With the options that it was created with, although most have no effect.
@@ -103,7 +98,7 @@ extension SwarmView {
   func labels(ofNetwork name: String) -> [String: String] {
     if let created = state.labels(ofNetwork: name) { return created.dictionary }
     // `docker stack deploy` must create a network anew that only ending containers are on.
-    guard !state.services.onNetwork(name).isEmpty else { return [:] }
+    guard index.networks.ofServices.contains(name) else { return [:] }
     let stack = state.stacks.filter { name.hasPrefix($0 + "_") }.max { $0.count < $1.count }
     return stack.map { [Self.stackLabel: $0] } ?? [:]
   }

@@ -29,7 +29,7 @@ extension SwarmView {
         id: identifier, name: "\(name.swarmName).\(place).\(identifier)", node: node, slot: slot,
         reason: disclose(reason, of: service.name))
     }
-    let placed = run == nil ? state.tasks(of: name).filter { state.nodes[$0.node]?.health == .ready } : []
+    let placed = run == nil ? index.tasks(of: name).filter { state.nodes[$0.node]?.health == .ready } : []
     guard case .replicated(let count) = specification.mode else {
       return state.eligibleNodes(for: specification).filter { node in !placed.contains { $0.node == node } }
         .map { task($0, node: $0) }

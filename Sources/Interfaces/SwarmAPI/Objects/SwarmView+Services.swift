@@ -94,7 +94,7 @@ extension SwarmView {
 
   private func taskCounts(of service: NamedService) -> JSON {
     if let counts = jobTaskCounts(of: service.name) { return counts }
-    let states = state.tasks(of: service.name).map { status(of: $0).state }
+    let states = index.tasks(of: service.name).map { status(of: $0).state }
     return [
       "RunningTasks": states.count { $0 == .running }, "CompletedTasks": states.count { $0 == .complete },
       "DesiredTasks": state.desiredTasks(of: service.state),
@@ -107,7 +107,7 @@ extension SwarmView {
     guard let rollout = service.state.rollout else { return nil }
     guard rollout.phase == .completed else { return updateStatus(rollout, of: service.name) }
     // Docker's client stops waiting at `completed`, which after a scale would be an earlier update's.
-    let states = state.tasks(of: service.name).filter { state.nodes[$0.node]?.health == .ready }
+    let states = index.tasks(of: service.name).filter { state.nodes[$0.node]?.health == .ready }
       .map { status(of: $0).state }
     let isConverged = states.count == state.desiredTasks(of: service.state)
     return isConverged && states.allSatisfy({ $0 == .running || $0 == .complete })

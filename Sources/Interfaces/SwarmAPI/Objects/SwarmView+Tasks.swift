@@ -20,7 +20,6 @@ extension SwarmView {
     let services = try filters["service"].map(service).map(\.name)
     let nodes = try filters["node"].map(node).map(\.name)
     guard filters.accepts("runtime", "container") else { return [] }
-    let byService = Dictionary(grouping: state.tasks.values, by: \.service)
     var placed: [(id: TaskID, document: JSON)] = []
     var pending: [JSON] = []
     for service in allServices where services.isEmpty || services.contains(service.name) {
@@ -31,7 +30,7 @@ extension SwarmView {
         specifications[revision] = found
         return found
       }
-      for task in byService[service.name] ?? [] where nodes.isEmpty || nodes.contains(task.node) {
+      for task in index.tasks(of: service.name) where nodes.isEmpty || nodes.contains(task.node) {
         guard filters["_up-to-date"].isEmpty || service.state.revision == task.revision,
           filters.accepts("id", prefixOf: task.id.description),
           filters.accepts("name", prefixOf: task.containerName),
@@ -85,7 +84,7 @@ extension SwarmView {
     let exitCode = status.error.flatMap { ContainerObservation.exitCode(in: $0.encoded) }
     // Nodes do not report the process.
     let container: JSON = [
-      "ContainerID": report(on: task.node)?.tasks.first { $0.task == task.id }?.container ?? "", "PID": 0,
+      "ContainerID": index.report(of: task)?.container ?? "", "PID": 0,
       "ExitCode": exitCode ?? 0,
     ]
     let slot: Int? =
@@ -118,7 +117,7 @@ extension SwarmView {
   /// that its node is lost.
   func status(of task: DesiredTask) -> (state: TaskState, error: FailureText?) {
     let report = self.report(on: task.node)
-    let seen = report?.tasks.first { $0.task == task.id }
+    let seen = index.report(of: task)
     switch seen?.phase {
     case .ended(true, _): return (.complete, nil)
     case .ended(false, let message): return (.failed, message.withoutContainerOutput)
