@@ -57,11 +57,14 @@ extension OperatorRoutes {
       try await writer.write(contentsOf: (await next(&place) ?? []).map(\.buffer))
       let ticks = merge(await gateway.changes(), beats(every: configuration.keepAlive))
       for await _ in ticks.cancelOnGracefulShutdown() {
+        let began = ContinuousClock.now
         guard await hasRecentLeaderContact(), let events = await next(&place) else { break }
+        let work = ContinuousClock.now - began
         try await writer.write(
           contentsOf: events.isEmpty ? [ServerSentEvent.keepAlive] : events.map(\.buffer))
-        // Coalesces rapid changes: clients need the latest state, not every intermediate step.
-        try await Task.sleep(for: configuration.eventInterval)
+        // Coalesces rapid changes: clients need the latest state, not every intermediate step. The report of a large
+        // stack costs more and changes for longer, so the pause grows with the work.
+        try await Task.sleep(for: max(configuration.eventInterval, min(work * 4, .milliseconds(500))))
       }
     }
   }

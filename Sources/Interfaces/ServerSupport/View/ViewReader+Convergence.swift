@@ -6,10 +6,9 @@ import Timing
 extension ViewReader {
   /// Whether a service has converged: the desired number of tasks of its current revision is placed, each is
   /// ready according to a fresh report, no other task remains or is stopping, and no rollout is in progress.
-  func isConverged(_ name: ServiceName, _ service: ServiceState) -> Bool {
+  func isConverged(_ name: ServiceName, _ service: ServiceState, tasks all: [DesiredTask]) -> Bool {
     // A global service's task stays assigned to a lost node, and a finished task stays where it ran. Neither
     // counts on a node where no task is desired. Nor does a replaced task that is kept in case its lost node returns.
-    let all = state.tasks(of: name)
     let tasks = all.filter { task in
       guard let node = state.nodes[task.node] else { return true }
       guard case .global = service.specification.mode else {

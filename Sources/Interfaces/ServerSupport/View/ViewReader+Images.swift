@@ -29,7 +29,7 @@ extension ViewReader {
     var seen: Set<[String]> = []
     return state.services.flatMap { name, service in
       missingImages(of: name, service).compactMap { missing -> Problem? in
-        guard missing.failure != nil || isConverged(name, service),
+        guard missing.failure != nil || isConverged(name, service, tasks: state.tasks(of: name)),
           seen.insert([missing.node, missing.image]).inserted
         else { return nil }
         return Problem(

@@ -8,18 +8,20 @@ extension ViewReader {
   /// All services, or those of one stack, by name.
   package func services(ofStack stack: String? = nil) -> [ServiceStatus] {
     let sharing = state.services.withCommonStorage
+    let tasks = Dictionary(grouping: state.tasks.values, by: \.service)
     return state.services.filter { stack == nil || $0.0.stack == stack }.map { name, service in
-      status(of: name, service, hasCommonStorage: sharing.contains(name))
+      let own = (tasks[name] ?? []).sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
+      return status(of: name, service, tasks: own, hasCommonStorage: sharing.contains(name))
     }
   }
 
-  private func status(of name: ServiceName, _ service: ServiceState, hasCommonStorage: Bool) -> ServiceStatus
-  {
-    let tasks = state.tasks(of: name)
+  private func status(
+    of name: ServiceName, _ service: ServiceState, tasks: [DesiredTask], hasCommonStorage: Bool
+  ) -> ServiceStatus {
     var status = ServiceStatus(
       name: name.description, image: service.specification.template.image, revision: service.revision,
       desired: state.desiredTasks(of: service), serving: tasks.count { isReady($0, service) },
-      converged: isConverged(name, service), rollout: service.rollout.map(RolloutStatus.init),
+      converged: isConverged(name, service, tasks: tasks), rollout: service.rollout.map(RolloutStatus.init),
       tasks: tasks.map { self.status(of: $0, service) },
       pin: pin(of: name, service, hasCommonStorage: hasCommonStorage))
     if let reason = status.rollout?.reason.map({ FailureText($0) })

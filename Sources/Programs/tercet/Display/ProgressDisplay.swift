@@ -3,7 +3,7 @@ import Cluster
 /// Shows progress: redrawn in place on a terminal, otherwise one line for each change.
 struct ProgressDisplay {
   /// The name and the state of a watched resource.
-  struct Item: Equatable {
+  struct Item: Hashable {
     let name: String
     let text: String
 
@@ -40,7 +40,8 @@ struct ProgressDisplay {
   }
 
   private func changes(to items: [Item]) -> String {
-    items.filter { item in !shown.contains(item) }.map { "\($0.name): \($0.text)\n" }.joined()
+    let known = Set(shown)
+    return items.filter { !known.contains($0) }.map { "\($0.name): \($0.text)\n" }.joined()
   }
 
   /// Clipped to the terminal's size: wrapped or scrolled lines would break the cursor movement.

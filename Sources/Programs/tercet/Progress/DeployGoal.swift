@@ -60,7 +60,7 @@ struct DeployGoal: Goal {
     if commands.contains(.moving) { return .moving }
     if case let flush = caches.progress(in: report), flush != .done { return flush }
     // A repeated deploy starts no run, and must not pass for the failed one.
-    for service in report.services where services.names.contains(service.name) {
+    for service in report.services(named: services.names) {
       guard let job = service.job, job.kind == .replicatedJob || job.kind == .globalJob, job.replicas != 0,
         job.lastRequested?.state == .failed
       else { continue }

@@ -21,7 +21,7 @@ struct ImagesGoal: Goal {
   }
 
   private func missing(in report: ProgressReport) -> [(service: ServiceStatus, image: MissingImage)] {
-    report.services.filter { names.contains($0.name) }.flatMap { service in
+    report.services(named: names).flatMap { service in
       (service.missingImages ?? []).filter { !$0.isFormer }.map { (service, $0) }
     }
   }

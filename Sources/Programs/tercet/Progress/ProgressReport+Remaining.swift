@@ -6,9 +6,8 @@ import Cluster
 extension ProgressReport {
   /// The remaining work of some services, and of their stacks' databases.
   func remaining(ofServices names: [String]) -> [String] {
-    let own = Set(names)
     let stacks = Set(names.compactMap { ServiceName($0)?.stack })
-    return services.filter { own.contains($0.name) }.compactMap(\.remaining)
+    return services(named: names).compactMap(\.remaining)
       + databases.filter { stacks.contains($0.stack) }.flatMap(\.remaining)
   }
 

@@ -14,8 +14,9 @@ struct ServicesGoal: Goal {
     var stuck: [String] = []
     var isMoving = false
     var halt: Progress?
+    let services = Dictionary(report.services.map { ($0.name, $0) }) { first, _ in first }
     for name in names {
-      guard let service = report.services.first(where: { $0.name == name }) else {
+      guard let service = services[name] else {
         return .failed("\(name) was removed meanwhile")
       }
       if service.job?.lastRequested?.index == index,
@@ -57,11 +58,11 @@ struct ServicesGoal: Goal {
   func remaining(in report: ProgressReport) -> [String] { report.remaining(ofServices: names) }
 
   func startingServices(in report: ProgressReport) -> [ServiceStatus] {
-    report.services.filter { names.contains($0.name) }
+    report.services(named: names)
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    report.services.filter { names.contains($0.name) }.flatMap(Self.items) + caches.items(in: report)
+    report.services(named: names).flatMap(Self.items) + caches.items(in: report)
   }
 
   static func items(_ service: ServiceStatus) -> [ProgressDisplay.Item] {
@@ -78,6 +79,14 @@ struct ServicesGoal: Goal {
           text: "\(task.phase.words) on \(task.node), \(task.image)\(task.message.map { ": \($0)" } ?? "")"
         )
       }
+  }
+}
+
+extension ProgressReport {
+  /// The services with these names, in the report's order.
+  func services(named names: [String]) -> [ServiceStatus] {
+    let chosen = Set(names)
+    return services.filter { chosen.contains($0.name) }
   }
 }
 
