@@ -235,6 +235,67 @@ def tasks(size: int) -> Iterator[Case]:
         yield Case("tercet scale to 0", tercet("scale", f"{STACK}/s0=0"), undo=tercet("scale", f"{STACK}/s0={size}"))
 
 
+def swarm_stacks(size: int) -> Iterator[Case]:
+    """Docker's client writes each service with a request of its own."""
+    # Docker 20.10 needs the version.
+    stack: Document = stack_of_services(size, 0) | {"version": "3.8"}
+    for each in stack["services"].values():
+        # In Swarm's API, zero stands for the default time.
+        each["deploy"]["update_config"]["monitor"] = "1ms"
+    first, changed = (
+        swarm_docker("stack", "deploy", "--resolve-image", "never", "--compose-file", file, STACK)
+        for file in (write("stack.yml", json.dumps(stack)), write("changed.yml", json.dumps(new_version(stack))))
+    )
+    removal = swarm_docker("stack", "rm", STACK)
+    try:
+        yield Case("docker stack deploy, new stack", first, undo=removal)
+        run(first)
+        yield Case("docker stack deploy, no change", first)
+        yield Case("docker stack deploy, new version", changed, undo=first)
+        yield Case("docker stack rm", removal, undo=first)
+    finally:
+        run(replace(removal, exit_codes=(0, 1)))
+
+
+# Databases
+
+
+@contextmanager
+def deployed_databases(names: list[str], **keys: Any) -> Iterator[str]:
+    """Yields the stack file. Each database has one server, in zone a."""
+    entry = {"zones": ["a"], "password": "growth-password"} | keys
+    file = write("stack.yml", json.dumps({"x-databases": {name: entry for name in names}}))
+    try:
+        # Creating the databases may take longer than a case may.
+        lab.tercet(*deploy(file).arguments[1:])
+        yield file
+    finally:
+        # A stack that holds a database cannot be removed.
+        for name in names:
+            run(replace(tercet("db", "remove", name, "--confirm", name), exit_codes=(0, 1)))
+        run(replace(remove(), exit_codes=(0, 1)))
+
+
+def databases(size: int) -> Iterator[Case]:
+    names = [f"db{size}n{n}" for n in range(size)]
+    with deployed_databases(names) as file:
+        yield from map(command_case, ["db ls", "db status"])
+        yield Case("tercet db activity", tercet("db", "activity", names[0]))
+        yield command_case("status", exit_codes=(0, 1))
+        yield Case("tercet plan, no change", plan(file))
+        yield Case("tercet deploy, no change", deploy(file))
+
+
+def backups(size: int) -> Iterator[Case]:
+    """Each size has a database of its own, because the backups of a removed database stay."""
+    name = f"saved{size}"
+    backup = {"repository": str(lab.DIRECTORY / "backups/tercet"), "schedule": "@yearly", "drill": "never"}
+    with deployed_databases([name], backup=backup):
+        for _ in range(size):
+            lab.tercet("backup", "create", name)
+        yield Case("tercet backup ls", tercet("backup", "ls", name))
+
+
 # Purges
 
 
@@ -326,4 +387,7 @@ DIMENSIONS = {
     "volumes": Dimension(100, volumes),
     "urls": Dimension(500, urls),
     "keys": Dimension(500, keys),
+    "swarm": Dimension(20, swarm_stacks),
+    "databases": Dimension(1, databases),
+    "backups": Dimension(1, backups),
 }
