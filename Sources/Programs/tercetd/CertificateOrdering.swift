@@ -43,27 +43,37 @@ struct CertificateOrdering: ServiceLifecycle.Service {
         }
         let open = state.certificates.values.compactMap { $0.order?.id }
         for id in running.keys where !open.contains(id) { running.removeValue(forKey: id)?.cancel() }
-        // Together, so that many new hosts cost the load balancers few changes.
-        await withDiscardingTaskGroup { group in
-          for certificate in state.certificates.values where view.leadership.isLeader {
-            if state.tls.needsKeys(certificate) { group.addTask { await prepare(certificate) } }
-          }
-        }
+        if view.leadership.isLeader { await prepareCertificates(in: state) }
       } while await nextTick(of: .milliseconds(500))
       for task in running.values + [asking, watching] { task.cancel() }
       for task in running.values + [asking, watching] { await task.value }
     }
   }
 
-  private func prepare(_ certificate: CertificateState) async {
+  /// Stores all keys together, so that many new hosts cost the log and the load balancers few changes.
+  private func prepareCertificates(in state: State) async {
+    var made: [FirstKeys] = []
+    for certificate in state.certificates.values where state.tls.needsKeys(certificate) {
+      do {
+        let keys = try SiteCertificate.initialKeys(for: certificate.specification.domains)
+        made.append(FirstKeys(certificate: certificate.name, keys: keys))
+      } catch {
+        logger.warning(
+          "cannot make a certificate's first keys",
+          metadata: ["certificate": "\(certificate.name)", "reason": "\(error)"])
+      }
+      await Task.yield()
+    }
+    await withDiscardingTaskGroup { group in
+      for intent in state.intents(storing: made) { group.addTask { await store(intent) } }
+    }
+  }
+
+  private func store(_ keys: Intent) async {
     do {
-      let keys = try SiteCertificate.initialKeys(for: certificate.specification.domains)
-      _ = try await runtime.submit(
-        .certificate(certificate.name, .prepare(keys)), request: .random(), origin: "manager/\(node)")
+      _ = try await runtime.submit(keys, request: .random(), origin: "manager/\(node)")
     } catch {
-      logger.warning(
-        "cannot store a certificate's first keys",
-        metadata: ["certificate": "\(certificate.name)", "reason": "\(error)"])
+      logger.warning("cannot store a certificate's first keys", metadata: ["reason": "\(error)"])
     }
   }
 

@@ -64,6 +64,38 @@ struct RouteTests {
     replica.accept(.certificate(name, .issue(order: state.appliedIndex, bundles[1])))
   }
 
+  private var firstKeys: [FirstKeys] {
+    state.certificates.values.enumerated().map { number, certificate in
+      let leaf = LeafCertificate(
+        domains: certificate.specification.domains, directory: nil, serial: "0", issuedMilliseconds: 0,
+        notAfterMilliseconds: 9_000)
+      let bundle = CertificateBundle(chain: content(certificate.name), key: content("key"), leaf: leaf)
+      let keys = CertificateKeys(accountKey: content("account"), thumbprint: "t\(number)", bundle: bundle)
+      return FirstKeys(certificate: certificate.name, keys: keys)
+    }
+  }
+
+  @Test(
+    "the first keys of many hosts share entries, once all managers can read those",
+    arguments: [(FeatureLevel.current, 2), (FeatureLevel.minimum, 202)])
+  mutating func firstKeysTogether(level: FeatureLevel, entries: Int) throws {
+    replica = Self.cluster(at: level)
+    replica.accept(.deploy(site(hosts: (100..<302).map { "h\($0).a.test" })))
+    let intents = state.intents(storing: firstKeys)
+    #expect(intents.count == entries && intents.allSatisfy { $0.understoodFrom <= level })
+    for intent in intents { replica.accept(try Intent(decoding: intent.encoded())) }
+    #expect(served == state.certificates.keys)
+    #expect(Set(state.certificates.values.map(\.thumbprint)).count == 1)
+  }
+
+  @Test("a host that was removed meanwhile does not cost the others their first keys")
+  mutating func firstKeysOfRemovedHost() {
+    replica.accept(.deploy(site(hosts: ["a.test", "b.test"])))
+    let intent = Intent.prepareCertificates(firstKeys)
+    replica.accept(.deploy(site(hosts: ["b.test"])), intent)
+    #expect(served == ["shop/b.test"])
+  }
+
   /// The chain of each host. A worker must come to the same.
   private var served: [String?] {
     let chains = [state, WorkerProjection(state).state(for: "a")].map { state in
