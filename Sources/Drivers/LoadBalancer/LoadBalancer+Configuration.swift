@@ -40,7 +40,8 @@ extension LoadBalancer {
     public var overrides: Set<SettingName> = []
     public var timeouts = Timeouts()
     public var threads = defaultThreads
-    /// The longest that HAProxy may take for one answer or one reload, in milliseconds.
+    /// The longest that HAProxy may take for one answer, in milliseconds. A reload gets more, by the size of the
+    /// configuration.
     public var timeoutMilliseconds = 5_000
 
     public init(

@@ -245,7 +245,7 @@ extension LoadBalancer {
     if latest.variables != rendering.variables || latest.hold != rendering.hold {
       try await replaceFile(with: latest.text(layout: layout), isChecked: false)
     }
-    try await master.reload()
+    try await master.reload(extraMilliseconds: rendering.balancing.extraReloadMilliseconds)
     if latest.hold != HoldSettings() { await holder.renewLease() }
   }
 

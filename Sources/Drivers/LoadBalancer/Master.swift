@@ -1,3 +1,4 @@
+import Cluster
 import NIOCore
 import Support
 
@@ -17,12 +18,16 @@ struct Master: Sendable {
   /// Starts a new worker with the file's configuration and waits for it.
   ///
   /// Before HAProxy 2.7 the response to `reload` has no result, so the master's counters are polled.
-  func reload() async throws(LoadBalancerError) {
+  ///
+  /// - Parameter extraMilliseconds: is the time that the reload may take beyond that of any other answer.
+  func reload(extraMilliseconds: Int = 0) async throws(LoadBalancerError) {
     let before = try await processesWhenReady()
-    _ = try await socket.ask("reload")
+    let limit = socket.timeoutMilliseconds + extraMilliseconds
+    _ = try await RuntimeSocket(path: socket.path, timeoutMilliseconds: limit, group: socket.group).ask(
+      "reload")
     // The wait runs in a task of its own, because the reload goes on when the caller is cancelled.
     let waiting = Task {
-      try await waitFor(every: .milliseconds(10), within: .milliseconds(socket.timeoutMilliseconds)) {
+      try await waitFor(every: .milliseconds(10), within: .milliseconds(limit)) {
         () -> Processes? in
         // The master re-executes itself and is briefly unavailable.
         guard let now = try? await processes() else { return nil }
@@ -30,7 +35,7 @@ struct Master: Sendable {
       }
     }
     guard let after = try? await waiting.value else {
-      throw .timedOut(socket: socket.path, milliseconds: socket.timeoutMilliseconds)
+      throw .timedOut(socket: socket.path, milliseconds: limit)
     }
     if after.failedReloads > before.failedReloads { throw .reloadFailed(socket: socket.path) }
   }
@@ -99,5 +104,13 @@ extension Master.Processes {
       }
     }
     if !hasMaster { return nil }
+  }
+}
+
+extension Balancing {
+  /// The master reads every backend and certificate at a reload. A certificate takes it about 4 ms, and a busy machine
+  /// several times as long.
+  var extraReloadMilliseconds: Int {
+    20 * (certificates.count + frontends.count + (routing?.services.count ?? 0))
   }
 }
