@@ -49,6 +49,8 @@ public struct RouteStatus: Hashable, Codable, Sendable {
   public var awaitsOrder = false
   /// The active nodes whose HAProxy lacks the host's present routes or certificate, sorted.
   public var pendingNodes: [String] = []
+  /// Why one of the pending nodes cannot load them. It is missing while the nodes only need time.
+  public var obstacle: String?
   /// Missing unless a former service still gets requests of this route.
   public var handover: Handover?
   /// The canonical host; missing unless the route redirects.

@@ -90,8 +90,16 @@ struct RouteDisplayTests {
     route.awaitsOrder = false
     route.pendingNodes = ["b"]
     report.routes = [route]
-    #expect("\(goal.progress(in: report))".hasPrefix("halted(\"HAProxy on b"))
+    #expect(goal.progress(in: report) == .moving)
+    #expect(goal.items(in: report) == [.init(name: "routes", text: "loading on b")])
 
+    report.routes?[0].obstacle = "node b: no answer"
+    let reason =
+      "HAProxy on b has not loaded the routes or the certificate of a.test: node b: no answer; see `tercet status`"
+    #expect(goal.progress(in: report) == .halted(reason))
+    #expect(goal.sequel?.warnings(in: report) == [reason])
+
+    report.routes?[0].obstacle = nil
     report.routes?[0].pendingNodes = []
     #expect(goal.progress(in: report) == .done && goal.sequel?.warnings(in: report) == [])
     #expect(goal.urls(in: report) == ["https://a.test/x"])

@@ -9,7 +9,7 @@ extension ViewReader {
   /// All routes, or those of one stack, by URL.
   func routes(ofStack stack: String? = nil) -> [RouteStatus] {
     let balancers = state.nodes.values.filter { $0.description.runsBalancer && $0.availability == .active }
-      .compactMap { node in freshReport(of: node.name).map { (name: node.name, digests: Set($0.routes)) } }
+      .compactMap { node in freshReport(of: node.name).map { RouteLoading(on: node, $0, in: state) } }
     let table = RouteTable(servedIn: state)
     let digests = RouteDigests(state)
     var handovers: [HostRoute: RouteStatus.Handover] = [:]
@@ -25,6 +25,7 @@ extension ViewReader {
     return state.certificates.routedHosts(of: state.services, inStack: stack).flatMap {
       host -> [RouteStatus] in
       let digest = digests.digest(of: host, in: state)
+      let pending = balancers.filter { !$0.hasLoaded(digest) }
       let certificate = state.certificates.certificate(of: host)
       if certificate?.leaf == nil, checks[host.source] == nil {
         checks[host.source] = state.certificates.pair(from: host.source, in: state.secrets).map(
@@ -46,7 +47,8 @@ extension ViewReader {
             certificate.specification.covers(host.host) && !certificate.isIssued(for: host.host)
         }
         if digest != nil { describe(certificate, checks[host.source], in: &status) }
-        status.pendingNodes = balancers.filter { digest.map($0.digests.contains) != true }.map(\.name)
+        status.pendingNodes = pending.map(\.node)
+        status.obstacle = pending.compactMap { $0.obstacle(to: host) }.first?.encoded
         return status
       }
     }

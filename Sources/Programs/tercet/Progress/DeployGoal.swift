@@ -90,9 +90,10 @@ struct DeployGoal: Goal {
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    services.items(in: report) + images.items(in: report) + commands.flatMap { $0.items(in: report) }
+    let routes = report.routes?.loadingItems ?? []
+    return services.items(in: report) + images.items(in: report) + commands.flatMap { $0.items(in: report) }
       + report.databases.filter { databases.contains($0.name) }.map(\.progressItem)
-      + volumes.items(in: report)
+      + volumes.items(in: report) + routes
   }
 }
 

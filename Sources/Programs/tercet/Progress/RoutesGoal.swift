@@ -10,14 +10,16 @@ struct RoutesGoal: Goal {
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    (report.routes ?? []).hosts.filter(\.awaitsOrder).map {
-      .init(name: $0.host, text: "ordering its certificate")
+    let routes = report.routes ?? []
+    let orders = routes.hosts.filter(\.awaitsOrder).map {
+      ProgressDisplay.Item(name: $0.host, text: "ordering its certificate")
     }
+    return orders + routes.loadingItems
   }
 
   func warnings(in report: ProgressReport) -> [String] {
     let all = (report.routes ?? []).hosts.compactMap { route -> String? in
-      guard let fault = route.fault else { return route.delay }
+      guard let fault = route.fault, route.obstacle == nil else { return route.delay }
       let error = report.certificates?.first { $0.name == route.certificate }?.lastError
       let reason = route.awaitsOrder ? "; its order has not ended" : error.map { "; its order failed \($0)" }
       return "\(fault), so browsers refuse the site\(reason ?? ""); see `tercet status`"
@@ -38,10 +40,19 @@ extension [RouteStatus] {
     return contains { $0.handover != nil } ? .moving : .done
   }
 
-  /// Whether the nodes serve them with their present certificates.
+  /// Whether the nodes serve them with their present certificates. Loading takes longer with many hosts or on a busy
+  /// machine, so only a node's fault halts it.
   var loading: Progress {
     if contains(where: { $0.certificateState == .pending }) { return .moving }
-    return compactMap(\.delay).first.map { .halted($0) } ?? .done
+    if let reason = first(where: { $0.obstacle != nil })?.delay { return .halted(reason) }
+    return allSatisfy(\.pendingNodes.isEmpty) ? .done : .moving
+  }
+
+  /// One line for all routes while a node lacks any of them.
+  var loadingItems: [ProgressDisplay.Item] {
+    let nodes = Set(flatMap(\.pendingNodes)).sorted()
+    guard !nodes.isEmpty else { return [] }
+    return [ProgressDisplay.Item(name: "routes", text: "loading on \(nodes.joined(separator: ", "))")]
   }
 }
 
@@ -50,6 +61,6 @@ extension RouteStatus {
     guard !pendingNodes.isEmpty else { return nil }
     return
       "HAProxy on \(pendingNodes.joined(separator: ", ")) has not loaded the routes or the certificate of "
-      + "\(host); see `tercet status`"
+      + "\(host)\(obstacle.map { ": \($0)" } ?? " yet"); see `tercet status`"
   }
 }
