@@ -39,6 +39,15 @@ struct CodedType: Sendable, CustomTestStringConvertible {
     CodedType(name: "Intent.secret") { Intent.secret($0.secretChange()) },
     CodedType(name: "Intent.edit") { Intent.edit($0.edit()) },
     CodedType(name: "Intent.certificate") { Intent.certificate($0.text(), $0.certificateChange()) },
+    CodedType(name: "Intent.prepareCertificates") {
+      Intent.prepareCertificates($0.list { FirstKeys(certificate: $0.text(), keys: $0.certificateKeys()) })
+    },
+    CodedType(name: "Intent.completeRollouts") {
+      Intent.completeRollouts($0.list { ServiceRevision(service: $0.serviceName(), number: $0.uint()) })
+    },
+    CodedType(name: "Intent.advanceJobs") {
+      Intent.advanceJobs($0.list { $0.serviceName() }, to: $0.int64())
+    },
     CodedType(name: "CertificateState") { $0.certificateState() },
     CodedType(name: "StoredSecret") { $0.storedSecret() },
     CodedType(name: "SharedVolume") { $0.sharedVolume() },

@@ -41,7 +41,7 @@ extension RandomValues {
     return dns
   }
 
-  private mutating func certificateKeys() -> CertificateKeys {
+  mutating func certificateKeys() -> CertificateKeys {
     CertificateKeys(
       accountKey: secretContent(), thumbprint: text(), bundle: optional { $0.certificateBundle() })
   }
