@@ -21,15 +21,18 @@ struct Inspection: Sendable {
   /// Reads the listening sockets if that is due, and otherwise keeps those of the last inspection.
   ///
   /// A change of health always takes a read: a healthy task is judged by its sockets, and those of its start would fail it.
-  mutating func readListeners(after last: Inspection?, age: Duration) {
+  mutating func readListeners(
+    after last: Inspection?, age: Duration,
+    with read: (ContainerProcess) -> [ListeningSocket]? = SocketTable.listeners(of:)
+  ) {
     guard let process else { return }
-    if let last, let read = last.lastRead, last.observation.health == observation.health,
-      !SocketTable.isReadDue(age: age, sinceLastRead: Self.time(since: read.time))
+    if let last, let known = last.lastRead, last.observation.health == observation.health,
+      !SocketTable.isReadDue(age: age, sinceLastRead: Self.time(since: known.time))
     {
       observation.listeners = last.observation.listeners
-      lastRead = read
+      lastRead = known
     } else {
-      observation.listeners = SocketTable.listeners(of: process)
+      observation.listeners = read(process)
       lastRead = (.now, age)
     }
   }

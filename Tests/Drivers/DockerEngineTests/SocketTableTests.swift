@@ -7,21 +7,14 @@ import Timing
 
 @Suite("A container's listening sockets")
 struct SocketTableTests {
-  @Test("connections, Docker's resolver, repetitions and broken lines are left out")
-  func parsing() {
-    let table = """
-        sl  local_address rem_address   st tx_queue rx_queue
-         0: 0100007F:1F90 00000000:0000 0A 00000000:00000000
-         1: 0100007F:1F90 00000000:0000 0A 00000000:00000000
-         2: 0B00007F:A1B2 00000000:0000 0A 00000000:00000000
-         3: 0200000A:0016 0100000A:C001 01 00000000:00000000
-         4: 00007F:0016 00000000:0000 0A 00000000:00000000
-         0: 00000000000000000000000001000000:0050 00000000000000000000000000000000:0000 0A 00000000:00000000
-         1: 0000000000000000FFFF00000100007F:0051 00000000000000000000000000000000:0000 0A 00000000:00000000
-         2: 000000000000
-      """
-    #expect(
-      SocketTable.listeners(in: table).map(\.description) == ["[::1]:80", "127.0.0.1:81", "127.0.0.1:8080"])
+  @Test("Docker's resolver and repetitions are left out")
+  func selection() throws {
+    let sockets = try [("127.0.0.1", 8080), ("127.0.0.1", 8080), ("127.0.0.11", 41394), ("::1", 80)].map {
+      let address = try #require(IPAddress($0))
+      return TCPSocket(
+        cookie: 1, state: .listening, localAddress: address, localPort: $1, remoteAddress: address)
+    }
+    #expect(SocketTable.listeners(among: sockets).map(\.description) == ["[::1]:80", "127.0.0.1:8080"])
   }
 
   @Test("a process outside the container is not read")
@@ -43,14 +36,13 @@ struct SocketTableTests {
   func changeOfHealth() throws {
     let directory = FileManager.default.temporaryDirectory.appending(path: "tercet-proc-\(UUID())")
     try FileManager.default.createDirectory(
-      at: directory.appending(path: "1/net"), withIntermediateDirectories: true)
+      at: directory.appending(path: "1"), withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: directory) }
     try Data("store".utf8).write(to: directory.appending(path: "1/cgroup"))
     func inspect(_ health: ContainerObservation.Health, address: String, after last: Inspection?) throws
       -> Inspection
     {
-      let table = "0: \(address):1F90 00000000:0000 0A 00000000:00000000"
-      try Data(table.utf8).write(to: directory.appending(path: "1/net/tcp"))
+      let socket = ListeningSocket(address: try #require(IPAddress(address)), port: 8080)
       let identity = TaskIdentity(service: ServiceName(stack: "shop", service: "store"), slot: 1, revision: 1)
       var inspection = Inspection(
         observation: ContainerObservation(
@@ -58,11 +50,11 @@ struct SocketTableTests {
           condition: .running,
           health: health))
       inspection.process = ContainerProcess(1, container: "store", in: directory.path)
-      inspection.readListeners(after: last, age: .seconds(3_600))
+      inspection.readListeners(after: last, age: .seconds(3_600)) { _ in [socket] }
       return inspection
     }
-    let starting = try inspect(.starting, address: "0100007F", after: nil)
-    let healthy = try inspect(.healthy, address: "00000000", after: starting)
+    let starting = try inspect(.starting, address: "127.0.0.1", after: nil)
+    let healthy = try inspect(.healthy, address: "0.0.0.0", after: starting)
     #expect(starting.observation.listeningPorts == [])
     #expect(healthy.observation.listeningPorts == [8080])
   }

@@ -95,6 +95,12 @@ extension ArraySlice<UInt8> {
 }
 
 extension IPAddress {
+  /// A socket for both families, as Java opens them, has IPv4 addresses in their mapped form.
+  fileprivate init(unmapping bytes: [UInt8]) {
+    let isMapped = bytes.starts(with: [UInt8](repeating: 0, count: 10) + [0xFF, 0xFF])
+    self.init(bytes: isMapped ? Array(bytes.suffix(4)) : bytes)
+  }
+
   fileprivate var isLoopback: Bool {
     isIPv6 ? bytes == [UInt8](repeating: 0, count: 15) + [1] : bytes.first == 127
   }
