@@ -1,4 +1,5 @@
 /// FNV-1a in 32 or 64 bits: a hash that is the same in every process, unlike `Hasher`. It does not resist forgery.
+@inlinable
 package func fnv1a<Hash: FixedWidthInteger & UnsignedInteger>(
   _ bytes: some Sequence<UInt8>, as: Hash.Type = UInt64.self
 ) -> Hash {

@@ -22,10 +22,11 @@ extension LoadBalancer {
     // One connection, so all answers are from the same worker.
     let answer = try await worker.ask("show info; show stat -1 2 -1; show table \(Rendering.timingTableName)")
     var traffic = Traffic()
+    let lines = answer.utf8.split(separator: UInt8(ascii: "\n"))
     // A worker without routes has no table.
-    let tableStart = answer.utf8.firstRange(of: "\n# table:".utf8)?.lowerBound ?? answer.endIndex
+    let tableStart = lines.first { $0.starts(with: "# table:".utf8) }?.startIndex ?? answer.endIndex
     traffic.timings = RouteTiming.all(in: String(answer[tableStart...]))
-    let line = answer.utf8.split(separator: UInt8(ascii: "\n")).first { $0.starts(with: "Pid: ".utf8) }
+    let line = lines.first { $0.starts(with: "Pid: ".utf8) }
     if let line { traffic.process = String(Substring(line.dropFirst(5))) }
     let names = [StatisticsTable.proxyColumn, "stot"] + (1...5).map { "hrsp_\($0)xx" }
     for values in StatisticsTable.values(of: names, in: String(answer[..<tableStart])) {

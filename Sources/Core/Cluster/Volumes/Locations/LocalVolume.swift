@@ -49,7 +49,7 @@ public struct LocalVolume: Hashable, Sendable {
   /// The entry since which no service mounts it.
   var unusedSince: Index?
   /// The backups that the volume had when its `x-backup` was removed, without their settings.
-  var formerBackups: VolumeState?
+  @Indirect var formerBackups: VolumeState?
   /// The entry that began the volume's `VolumeSearch`; nil if there is none.
   public internal(set) var searchedSince: Index?
   /// A search has ended since the volume came into use.
