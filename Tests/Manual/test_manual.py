@@ -18,7 +18,7 @@ RELEASED_PAGES = ["certificates.md", "chaos.md", "commands.md", "install.md", "p
 SHIPPED = [ROOT / "deploy" / name for name in ("docs", "examples", "prometheus", "varnish")]
 # The other programs that the guide runs. Only the shell's syntax of their commands is checked.
 OTHER_PROGRAMS = {"apt", "cd", "cp", "curl", "docker", "done", "export", "pg_ctl", "psql", "sed", "sleep"}
-OTHER_PROGRAMS |= {"base64", "cat", "jq", "mkdir", "mv", "systemctl", "umask", "unset"}
+OTHER_PROGRAMS |= {"base64", "cat", "grep", "jq", "mkdir", "mv", "systemctl", "umask", "unset"}
 
 
 def name(path):
