@@ -92,13 +92,13 @@ package final class Monitor: MonitoringGateway {
   package func measurements() async -> [NodeMonitoring] { await [monitoring()] + peers.documents }
 
   package func refresh(stack: String) async {
-    // The first reading ends the count of an earlier version.
-    await sampler.readTraffic(await gateway.view().state)
+    // The first reading ends the count of an earlier version, or of a stack that was not ready.
+    await sampler.readTraffic(await gateway.view())
     let end = ContinuousClock.now + .seconds(2)
     // A slow first response is no failure, so it is not awaited.
     try? await withDeadline(.seconds(2.5)) { [routes] in await routes?.refresh(stack: stack) }
     if await sampler.hasRecentErrors(inStack: stack) { await pause(for: end - .now) }
-    await sampler.readTraffic(await gateway.view().state)
+    await sampler.readTraffic(await gateway.view())
   }
 
   package func note(_ store: NodeMonitoring.RefusedStore) {

@@ -6,6 +6,8 @@ import Testing
 
 @Suite("Watching a service's responses")
 struct ResponseWindowTests {
+  private static let backend = ServiceName(stack: "shop", service: "cms")
+
   private var window = ResponseWindow()
 
   private func errors(at now: Int64) -> UInt64? { window.responses(of: "shop/web", at: now)?.errors }
@@ -28,6 +30,28 @@ struct ResponseWindowTests {
     window.add(count: 9, errors: 9, revisions: [1], at: 0)
     window.add(count: 9, errors: 8, revisions: [2], at: 5_000)
     #expect(errors(at: 5_000) == nil)
+  }
+
+  @Test(
+    "errors from before a version of another service was ready do not count",
+    arguments: [nil, 1, 3] as [UInt64?])
+  mutating func backendBecomesReady(former: UInt64?) {
+    let before = former.map { [Self.backend: $0] } ?? [:]
+    window.add(count: 30, errors: 30, revisions: [1], ready: before, at: 0)
+    #expect(errors(at: 0) == 30)
+    window.add(count: 6, errors: 5, revisions: [1], ready: [Self.backend: 2], at: 2_000)
+    #expect(errors(at: 2_000) == nil)
+    window.add(count: 9, errors: 8, revisions: [1], ready: [Self.backend: 2], at: 4_000)
+    #expect(errors(at: 4_000) == 8, "later errors count")
+  }
+
+  @Test("another service that keeps crashing does not hide errors")
+  mutating func crashingSibling() {
+    for step: Int64 in 0..<6 {
+      let ready: [ServiceName: UInt64] = step.isMultiple(of: 2) ? [:] : [Self.backend: 2]
+      window.add(count: 5, errors: 5, revisions: [1], ready: ready, at: step * 1_000)
+    }
+    #expect(errors(at: 5_000) == 20)
   }
 
   @Test("a label chooses the path that is requested, or none")

@@ -1,4 +1,5 @@
 package import APIDocuments
+package import Cluster
 
 /// The latest responses of one service's tasks on this node.
 package struct ResponseWindow: Sendable {
@@ -10,14 +11,30 @@ package struct ResponseWindow: Sendable {
 
   private var samples: [(at: Int64, count: UInt64, errors: UInt64)] = []
   private var revisions: Set<UInt64>?
+  /// The revision in which each service of the stack was last ready. An entry outlasts a failure, so that a service
+  /// that keeps crashing starts the count again only once.
+  private var lastReady: [ServiceName: UInt64] = [:]
 
   package init() {}
 
-  /// - Parameter revisions: of the service's tasks. A change starts the count again, so that a version is not blamed
-  ///   for its predecessor's errors.
-  package mutating func add(count: UInt64, errors: UInt64, revisions: Set<UInt64>, at now: Int64) {
-    defer { self.revisions = revisions }
-    guard self.revisions ?? revisions == revisions else { return samples.removeAll() }
+  /// - Parameters:
+  ///   - count: of the responses since the last call.
+  ///   - errors: how many of those responses were server errors.
+  ///   - revisions: of the service's tasks. A change starts the count again, so that a version is not blamed for its
+  ///     predecessor's errors.
+  ///   - ready: the stack's `ViewReader.readyRevisions`. A version that becomes ready starts the count again, so that
+  ///     a proxy is not blamed for the time before its backend was ready.
+  ///   - now: in milliseconds.
+  package mutating func add(
+    count: UInt64, errors: UInt64, revisions: Set<UInt64>, ready: [ServiceName: UInt64] = [:], at now: Int64
+  ) {
+    defer {
+      self.revisions = revisions
+      lastReady.merge(ready) { $1 }
+    }
+    if let former = self.revisions, former != revisions || ready.contains(where: { lastReady[$0] != $1 }) {
+      return samples.removeAll()
+    }
     samples.removeAll { abs(now - $0.at) > Self.longMilliseconds }
     if count > 0 { samples.append((now, count, errors)) }
   }

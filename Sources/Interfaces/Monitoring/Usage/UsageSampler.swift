@@ -107,7 +107,7 @@ actor UsageSampler {
   /// HAProxy's counts begin again at each reload, so they are read regularly and added up here.
   func run() async {
     while balancer != nil, !Task.isCancelled {
-      await readTraffic(await gateway.view().state)
+      await readTraffic(await gateway.view())
       let length = NodeUsage.Interval.milliseconds
       // Just before the end of each interval.
       await pause(for: .milliseconds(length - (wallClock() + 100) % length))
@@ -127,7 +127,7 @@ actor UsageSampler {
     }
   }
 
-  func readTraffic(_ state: State) async {
+  func readTraffic(_ view: ClusterView) async {
     guard !isReadingTraffic else { return }
     isReadingTraffic = true
     defer { isReadingTraffic = false }
@@ -139,6 +139,7 @@ actor UsageSampler {
     defer { traffic = latest }
     guard let previous = traffic else { return }
     let now = wallClock()
+    let state = view.state
     let added = ServiceTraffic.all(
       from: previous, to: latest, replaced: await balancer.replacedTimings(), owners: state.routeOwners)
     history.removeAll { abs(now - $0.startMilliseconds) > Self.historyMilliseconds }
@@ -147,11 +148,12 @@ actor UsageSampler {
       addToHistory(added[name] ?? ServiceTraffic(), of: name, at: now)
     }
     windows = windows.filter { state.services.has($0.key) }
+    let ready = ViewReader(view).readyRevisions
     for name in state.services.keys {
       let own = added[name.description] ?? ServiceTraffic()
       windows[name, default: ResponseWindow()].add(
         count: own.requests, errors: own.errors, revisions: Set(state.tasks(of: name).map(\.revision)),
-        at: now)
+        ready: ready[name.stack] ?? [:], at: now)
     }
   }
 
@@ -196,10 +198,11 @@ actor UsageSampler {
   }
 
   private func takeSample() async -> NodeUsage {
-    let state = await gateway.view().state
+    let view = await gateway.view()
+    let state = view.state
     var usage = NodeUsage(node: node.name, zone: node.zone)
     async let tasks = readTasks(state)
-    await readTraffic(state)
+    await readTraffic(view)
     usage.sampledMilliseconds = wallClock()
     usage.tasks = await tasks
     await kernel.readCounters()

@@ -1,4 +1,4 @@
-import Cluster
+package import Cluster
 import Timing
 
 // Convergence: the condition that `tercet deploy` waits for.
@@ -34,6 +34,18 @@ extension ViewReader {
     case .ended(succeeded: true, _): return service.specification.isOver(succeeded: true)
     case .preparing, .starting, .unhealthy, .ended(succeeded: false, _): return false
     }
+  }
+
+  /// By stack: the present revision of each service that has a ready task of that revision. Jobs are left out.
+  package var readyRevisions: [String: [ServiceName: UInt64]] {
+    var ready: [String: [ServiceName: UInt64]] = [:]
+    for task in state.tasks.values {
+      guard let service = state.services[task.service], !service.isJob, task.revision == service.revision,
+        isReady(task, service)
+      else { continue }
+      ready[task.service.stack, default: [:]][task.service] = task.revision
+    }
+    return ready
   }
 
   private func awaitsTraffic(_ task: DesiredTask, _ service: ServiceState) -> Bool {
