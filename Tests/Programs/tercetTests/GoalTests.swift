@@ -144,6 +144,49 @@ struct GoalTests {
     #expect(await Self.progress(manager, goal) == .done)
   }
 
+  @Test("a failed rollout quotes only a task of the version that failed", arguments: [false, true])
+  func quotedFailure(isRolledBack: Bool) async {
+    let manager = await Self.deployed()
+    let index = manager.decide(.deploy(FakeManager.webStack(image: "web:2"))).index
+    manager.decide(.rollout(Self.web, revision: index, .paused(reason: "1 task failed")))
+    var report = ViewReader(await manager.view()).progress(ofStack: nil)
+    let old = report.services[0].tasks[0].revision
+    report.services[0].rollout?.fallback = nil
+    if isRolledBack {
+      report.services[0].rollout?.phase = .rolledBack
+      report.services[0].rollout?.from = index
+      report.services[0].rollout?.to = old
+    }
+    func expected(_ quote: String) -> Progress {
+      let reason = "shop/web: 1 task failed\(quote)"
+      return isRolledBack ? .rolledBack("rolled back: \(reason)") : .stuck("the rollout is paused: \(reason)")
+    }
+    report.services[0].tasks[0].phase = .failed
+    report.services[0].tasks[0].message = "exited with 127"
+    #expect(Self.goal(index).progress(in: report) == expected(""))
+    report.services[0].tasks[1].revision = index
+    report.services[0].tasks[1].phase = .failed
+    report.services[0].tasks[1].message = "exited with 1"
+    #expect(Self.goal(index).progress(in: report) == expected(" (exited with 1)"))
+    report.services[0].serving = 0
+    report.services[0].tasks[1].desired = true
+    #expect(
+      Self.goal(index).remaining(in: report)
+        == ["shop/web has 0 of 2 tasks ready: exited with 1; see `tercet logs shop/web`"])
+  }
+
+  @Test("a version is ready once one of its own tasks is")
+  func readyRevisions() async {
+    let manager = await Self.deployed()
+    let index = manager.decide(.deploy(FakeManager.webStack(image: "web:2"))).index
+    #expect(ViewReader(await manager.view()).readyRevisions.isEmpty)
+    await manager.place(Self.web)
+    await manager.reportTasks(.starting)
+    #expect(ViewReader(await manager.view()).readyRevisions.isEmpty)
+    await manager.reportTasks(.serving)
+    #expect(ViewReader(await manager.view()).readyRevisions == ["shop": [Self.web: index]])
+  }
+
   @Test("a service that somebody removed meanwhile is a failure")
   func removed() async {
     let manager = await Self.deployed()

@@ -46,7 +46,7 @@ extension ServiceStatus {
     if let pin, pin.waiting != nil { return "it \(pin.summary)" }
     if let task = tasks.first(where: { $0.phase == .unknown }) { return "node \(task.node) does not report" }
     if lacksPlace { return "a task has no place yet; see `tercet status`" }
-    let failure = tasks.first { [.failed, .unhealthy].contains($0.phase) }?.message
+    let failure = tasks.first { $0.desired && [.failed, .unhealthy].contains($0.phase) }?.message
     return (failure.map { "\($0); " } ?? "") + "see `tercet logs \(name)`"
   }
 }

@@ -114,7 +114,7 @@ extension ServiceStatus {
   fileprivate var isComplete: Bool { tasks.count == desired && serving >= desired }
 
   fileprivate var why: String {
-    let failure = tasks.first { $0.phase == .failed }?.message
+    let failure = tasks.first { $0.phase == .failed && $0.revision == rollout?.failedRevision }?.message
     return (rollout?.reason ?? "no reason was given") + (failure.map { " (\($0))" } ?? "")
       + (rollout?.fallbackNote ?? "")
   }
@@ -123,6 +123,9 @@ extension ServiceStatus {
 extension RolloutStatus {
   /// Whether this rollout is the one that the entry started, or its rollback.
   fileprivate func touches(_ index: UInt64) -> Bool { from == index || to == index }
+
+  /// The revision whose failure `reason` describes. A rollback leaves that revision, and a pause was moving to it.
+  fileprivate var failedRevision: UInt64 { [.rollingBack, .rolledBack].contains(phase) ? from : to }
 }
 
 extension TaskStatus.Phase {
