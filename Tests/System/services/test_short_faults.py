@@ -142,6 +142,9 @@ def spike(port, patience):
 
 
 def check_spike(ports=(SLOW, UNCHECKED), patience=150):
+    # A task serves from its early check, but Docker counts no failure in `start_period` before its own first pass.
+    healthy = ["ps", "--quiet", "--filter=name=busy_slow", "--filter=health=healthy"]
+    within(30, "Docker's own checks pass", lambda: all(lab.docker(zone, *healthy).strip() for zone in lab.DATA_ZONES))
     events = ["events", "--filter=event=health_status", f"--until={time.time() + SPIKE_SECONDS:.0f}"]
     with ThreadPoolExecutor() as pool:
         health = [pool.submit(lab.docker, zone, *events) for zone in lab.DATA_ZONES]
