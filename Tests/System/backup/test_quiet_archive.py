@@ -6,6 +6,7 @@ import time
 import cluster
 import lab
 import pytest
+import servers
 from backed_up import (
     backed_up,
     backup,
@@ -77,10 +78,19 @@ def archived_note(text):
     return moment
 
 
+def vacuum_catalogs():
+    """Autovacuum would do this once in a new server's first minutes, and that would be scaled to a month."""
+    for (database,) in query("SELECT datname FROM pg_database WHERE datallowconn"):
+        with servers.as_superuser(cluster.database()["primary"], database) as session:
+            session.query("ANALYZE")
+            session.query("VACUUM")
+
+
 @backed_up()
 def test_monthly_traffic(site):
     """Measures two minutes with a commit each and one closed segment, and scales them to a month."""
     fall_idle(site)
+    vacuum_catalogs()
     before = connection_bytes()
     close_segment()
     segment_bytes = bytes_since(before)

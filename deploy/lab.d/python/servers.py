@@ -32,8 +32,8 @@ def postgres_log(zone):
     return "".join(file.read_text(errors="replace") for file in sorted(directory(zone).glob("log/postgres-*")))
 
 
-def as_superuser(zone):
-    return Session(5, host=str(directory(zone) / "run"), port=PORT, user="postgres", dbname=NAME)
+def as_superuser(zone, database=NAME):
+    return Session(5, host=str(directory(zone) / "run"), port=PORT, user="postgres", dbname=database)
 
 
 def query(zone, statement, *arguments):
