@@ -91,6 +91,9 @@ def test_monthly_traffic(site):
     """Measures two minutes with a commit each and one closed segment, and scales them to a month."""
     fall_idle(site)
     vacuum_catalogs()
+    # The measured segment must be nearly empty.
+    close_segment()
+    note("two")
     before = connection_bytes()
     close_segment()
     segment_bytes = bytes_since(before)
