@@ -20,6 +20,25 @@ extension SortedMap {
     result.storedValues = storedValues.map(transform)
     return result
   }
+
+  /// The entries that an earlier map lacks, or has with another value. It walks both maps once.
+  @inlinable
+  public func changes(since earlier: Self) -> [(key: Key, value: Value, former: Value?)] {
+    var changes: [(key: Key, value: Value, former: Value?)] = []
+    var other = 0
+    for (index, key) in storedKeys.enumerated() {
+      while other < earlier.count, earlier.storedKeys[other] < key { other += 1 }
+      guard other < earlier.count, earlier.storedKeys[other] == key else {
+        changes.append((key, storedValues[index], nil))
+        continue
+      }
+      if earlier.storedValues[other] != storedValues[index] {
+        changes.append((key, storedValues[index], earlier.storedValues[other]))
+      }
+      other += 1
+    }
+    return changes
+  }
 }
 
 extension Array where Element: Comparable {

@@ -21,6 +21,14 @@ extension Indirect: Equatable where Value: Equatable {
 
 extension Indirect: Hashable where Value: Hashable {}
 
+extension Indirect: Encodable where Value: Encodable {
+  public func encode(to encoder: any Encoder) throws { try wrappedValue.encode(to: encoder) }
+}
+
+extension Indirect: Decodable where Value: Decodable {
+  public init(from decoder: any Decoder) throws { self.init(wrappedValue: try Value(from: decoder)) }
+}
+
 extension Indirect: CustomReflectable {
   public var customMirror: Mirror { Mirror(reflecting: wrappedValue) }
 }

@@ -40,7 +40,7 @@ extension Stack {
 public struct Service: Hashable, Codable, Sendable {
   /// The service's name, without the stack's name.
   public var name: String
-  public var template: TaskTemplate
+  @Indirect public var template: TaskTemplate
   public var mode: Mode
   /// The origin of the number of replicas, or nil if the stack file has set the number in `mode`. A job and a
   /// global service are deployed without it.

@@ -43,6 +43,11 @@ extension State {
   private func reservedImages(inStack stack: String, where counts: (RunnableVersion) -> Bool)
     -> [ReservedImage]
   {
+    let hasBuilds = services.contains { name, service in
+      name.stack == stack
+        && service.revisions.contains { $0.template.image.hasPrefix(ImageName.buildRegistry) }
+    }
+    guard hasBuilds else { return [] }
     let candidates = runnableVersions(inStack: stack).filter {
       counts($0) && $0.replaceableImage?.registry == ImageName.buildRegistry
     }

@@ -137,7 +137,7 @@ extension ServiceMap {
   /// The volumes of all retained revisions.
   func mountedVolumes(of stack: String) -> [StackRecord.Volume] {
     var volumes: [StackRecord.Volume] = []
-    for (name, service) in self where name.stack == stack {
+    for (name, service) in self where name.stack == stack && service.hasMounts {
       for template in service.revisions.map(\.template) {
         for mount in template.mounts where !mount.source.isEmpty {
           guard case .volume = mount.kind else { continue }

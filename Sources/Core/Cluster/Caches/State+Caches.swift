@@ -62,10 +62,10 @@ extension PurgeQueue.Sender {
 
 extension PlanningState {
   /// Whether a service's tasks are caches: by its label, or because its stack's purger names it.
-  public func isCache(_ name: ServiceName) -> Bool {
-    services[name]?.specification.cachePort != nil
-      || purgers[name.stack]?.cache == name.service
-  }
+  public func isCache(_ name: ServiceName) -> Bool { purgers.isCache(name, services[name]) }
+
+  /// The services whose tasks are caches.
+  var cacheServices: [ServiceName] { services.filter { [purgers] in purgers.isCache($0, $1) }.map(\.0) }
 }
 
 extension State {
@@ -96,7 +96,7 @@ extension State {
 
   /// Registers each desired task of a cache service as a cache, and removes the caches of other tasks.
   mutating func setServiceCaches() {
-    let labelled = services.keys.filter(isCache)
+    let labelled = cacheServices
     let desired = tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
     let known = caches.values.compactMap(\.task).sorted()
     guard desired.map(\.id) != known else { return }
@@ -112,5 +112,11 @@ extension State {
         name: task.containerName, node: task.node, position: appliedIndex, isNew: !isEmpty, task: task.id)
     }
     trimPurges()
+  }
+}
+
+extension SortedMap<String, Purger> {
+  fileprivate func isCache(_ name: ServiceName, _ service: ServiceState?) -> Bool {
+    service?.specification.cachePort != nil || self[name.stack]?.cache == name.service
   }
 }

@@ -13,13 +13,20 @@ extension Service {
 extension ServiceState {
   /// Whether a flush will follow without an operator's help. A paused update keeps its flush for its end.
   public var leadsToFlush: Bool { unflushedUpdate != 0 && !(rollout?.isPaused ?? false) }
+
+  /// A restart keeps the template, and scaling keeps the revision too.
+  fileprivate func outdatesCaches(since former: ServiceState?) -> Bool {
+    guard let former, former.revision != revision, !isJob else { return false }
+    return specification.flushesAfterUpdate && former.specification.template != specification.template
+  }
 }
 
 extension State {
   /// Notes the updates that an entry has begun, and marks the caches of the stacks whose updates it has finished.
   mutating func recordUpdateFlushes(since former: ServiceMap) {
-    let changed = services.filter { outdatesCaches($1, since: former[$0]) }.map(\.0)
-    let cachingStacks = Set(changed.isEmpty ? [] : services.keys.filter { isCache($0) }.map(\.stack))
+    let changed = services.changes(since: former).filter { $0.value.outdatesCaches(since: $0.former) }.map(
+      \.key)
+    let cachingStacks = Set(changed.isEmpty ? [] : cacheServices.map(\.stack))
     for name in changed where cachingStacks.contains(name.stack) {
       services.update(name) { $0.unflushedUpdate = appliedIndex }
     }
@@ -35,13 +42,6 @@ extension State {
         }
       }
     }
-  }
-
-  /// A restart keeps the template, and scaling keeps the revision too.
-  private func outdatesCaches(_ service: ServiceState, since former: ServiceState?) -> Bool {
-    guard let former, former.revision != service.revision, !service.isJob else { return false }
-    return service.specification.flushesAfterUpdate
-      && former.specification.template != service.specification.template
   }
 
   private func awaitsCommand(after name: ServiceName) -> Bool {

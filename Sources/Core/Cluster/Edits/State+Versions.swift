@@ -73,12 +73,19 @@ extension ObjectRecordMap {
   private mutating func record(
     _ services: ServiceMap, since old: ServiceMap, _ write: Write?, at entry: (index: Index, time: Int64)
   ) {
-    for name in old.keys where !services.has(name) { forget(.service(name)) }
-    for (name, new) in services {
-      let known = old[name]?.specification
+    if old.keys != services.keys {
+      for name in old.keys where !services.has(name) { forget(.service(name)) }
+    }
+    var candidates = services.changes(since: old)
+    // A write counts even if it has left its service as it was.
+    if case .service(let name)? = write?.object, let service = services[name], service == old[name] {
+      candidates.append((name, service, service))
+    }
+    for (name, new, former) in candidates {
+      let known = former?.specification
       let isWritten = write?.object == .service(name)
       let isChanged = !new.specification.isDeclared(like: known)
-      guard isWritten || isChanged || old[name]?.revision != new.revision else { continue }
+      guard isWritten || isChanged || former?.revision != new.revision else { continue }
       touch(.service(name), isNew: known == nil, at: entry) {
         let earlier = $0
         let isOfDeploy = write?.deployingStack == name.stack

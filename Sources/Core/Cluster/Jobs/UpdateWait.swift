@@ -115,7 +115,7 @@ extension Workloads {
     in deployment: UInt64? = nil
   ) {
     guard log.level >= .holdsDependents else { return }
-    let names = services.keys.filter { $0.stack == stack && services.updatedService(of: $0) == nil }
+    let names = services.filter { $0.stack == stack && $1.updatedService == nil }.map(\.0)
     let owing = names.filter(holdsDependents)
     for name in names {
       guard var service = services[name] else { continue }

@@ -9,16 +9,21 @@ public struct PlaceholderCheck {
   public private(set) var unknown: [String] = []
   public var isTooLarge: Bool { budget < 0 }
 
-  private let context: TemplateContext
+  private let image: String
+  private let serviceLabels: [Setting]
+  /// Most services have no placeholder, and need no context.
+  private lazy var context = TemplateContext.sample(image: image, serviceLabels: serviceLabels)
   private var budget: Int
 
   public init(image: String, serviceLabels: [Setting], limit: Int = maximumBytes) {
-    context = .sample(image: image, serviceLabels: serviceLabels)
+    self.image = image
+    self.serviceLabels = serviceLabels
     budget = limit
   }
 
   public mutating func add(_ text: String) {
     guard !isTooLarge, TextTemplate.mayHaveActions(text) else { return }
+    let context = context
     let failures = TextTemplate(text).failures(context, budget: &budget)
     if !isTooLarge { unknown += failures }
   }

@@ -46,7 +46,9 @@ extension ServiceMap {
   /// The stack with the numbers of replicas that a deploy puts in force.
   func keepingReplicas(in stack: Stack) -> Stack {
     var result = stack
-    result.services = stack.services.map { $0.keepingReplicas(of: deployed($0.name, in: stack.name)) }
+    for (place, service) in stack.services.enumerated() where service.replicaOrigin != nil {
+      result.services[place] = service.keepingReplicas(of: deployed(service.name, in: stack.name))
+    }
     return result
   }
 

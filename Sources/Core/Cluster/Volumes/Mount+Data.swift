@@ -93,6 +93,9 @@ extension ServiceState {
     specification.template.hasLocalVolumes || outgoing?.hasLocalVolumes == true
   }
 
+  /// Whether any kept revision has a mount. The passes over volumes skip the other services, which are the most.
+  var hasMounts: Bool { revisions.contains { !$0.template.mounts.isEmpty } }
+
   /// The templates from which tasks may still be made, the current one first.
   var liveTemplates: [TaskTemplate] { [specification.template, outgoing].compactMap(\.self) }
 

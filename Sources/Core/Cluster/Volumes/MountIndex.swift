@@ -6,7 +6,7 @@ struct MountIndex {
   private var writers: [String: [ServiceName]] = [:]
 
   init(_ services: ServiceMap) {
-    for (name, service) in services {
+    for (name, service) in services where service.hasMounts {
       for mount in service.mountedTemplates.flatMap(\.mounts) where mount.isStorage(writing: false) {
         let volume = mount.storageName
         if users[volume]?.last != name { users[volume, default: []].append(name) }

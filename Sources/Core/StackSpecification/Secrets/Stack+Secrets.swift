@@ -66,7 +66,7 @@ extension Stack {
     var stack = self
     // The map is looked up only, never iterated.
     let own = Dictionary((secrets ?? []).map { ($0.id, $0.version) }) { first, _ in first }
-    for place in services.indices {
+    for place in services.indices where services[place].template.secrets != nil {
       stack.services[place].template.secrets = services[place].template.secrets?.map { mount in
         var mount = mount
         mount.version = mount.version ?? own[mount.id] ?? current(mount.id)

@@ -34,7 +34,7 @@ package struct ImageNeeds: Equatable, Sendable {
         if let login = state.login(forImage: image.name, ofStack: name.stack), !need.logins.contains(login) {
           need.logins.append(login)
         }
-        if image.digest != nil || state.reroutes(name) { need.isPulledInAdvance = true }
+        if image.digest != nil || service.isJob && state.reroutes(name) { need.isPulledInAdvance = true }
         byKey[image.key] = need
       }
     }
@@ -57,7 +57,8 @@ extension PlanningState {
       }
       if fits, awaitedImage(of: name) != nil { return (image, .awaited) }
       // A job that reroutes visitors runs during an outage, so it cannot wait for a registry, resolved or not.
-      let isAvailable = image.isResolved || reroutes(name) || !service.isJob && runsOnSource(name, for: node)
+      let isAvailable =
+        image.isResolved || (service.isJob ? reroutes(name) : runsOnSource(name, service.revision, for: node))
       return (image, isAvailable ? .standby : .spare)
     }
   }
@@ -82,9 +83,8 @@ extension PlanningState {
     return !served.isEmpty && managers < 2 && hasSource
   }
 
-  private func runsOnSource(_ name: ServiceName, for node: Node) -> Bool {
-    guard let revision = services[name]?.revision else { return false }
-    return tasks.values.contains {
+  private func runsOnSource(_ name: ServiceName, _ revision: UInt64, for node: Node) -> Bool {
+    tasks.values.contains {
       $0.revision == revision && $0.service == name && !$0.isDone
         && nodes[$0.node]?.sendsImages(to: node) == true
     }

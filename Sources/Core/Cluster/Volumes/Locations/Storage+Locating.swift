@@ -75,7 +75,7 @@ extension Storage {
 
   private var volumeUsers: SortedMap<String, Users> {
     var users = SortedMap<String, Users>()
-    for (name, service) in services where service.updatedService == nil {
+    for (name, service) in services where service.hasMounts && service.updatedService == nil {
       let declared = Set(service.volumeNames(for: name, writing: true))
       let written = declared.union(volumesWrittenByTasks(of: name, service))
       for volume in written.union(service.volumeNames(for: name)) {

@@ -109,7 +109,7 @@ extension State {
   /// - Parameter intent: the entry's intent if it was not refused.
   mutating func recordReplicaPlacements(after intent: Intent? = nil, isMigration: Bool = false) {
     let storage = storage
-    for (name, service) in storage.services {
+    for (name, service) in storage.services where service.hasMounts || service.replicaPlacement != nil {
       let placement = storage.replicaPlacement(
         of: name, isDefined: intent?.defines(name) ?? false, isMigration: isMigration)
       if placement != service.replicaPlacement { services.update(name) { $0.replicaPlacement = placement } }
@@ -119,7 +119,7 @@ extension State {
   /// Why a stack could not be deployed in this state, in which a forecast has located its volumes; nil if it could.
   public func splitRefusal(ofStack stack: String) -> RefusalReason? {
     guard featureLevel >= .pinsReplicas else { return nil }
-    for name in services.keys where name.stack == stack {
+    for (name, service) in services where name.stack == stack && service.hasMounts {
       guard let volume = storage.undecidedVolume(of: name) else { continue }
       return .coded(.replicasWouldSplit(service: name, volume: volume))
     }
