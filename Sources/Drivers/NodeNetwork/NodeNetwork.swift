@@ -15,6 +15,8 @@ public actor NodeNetwork {
   private let resolver = Resolver()
   /// Nil before the first plan and after a failure: the next plan is then applied in full.
   private var applied: NetworkPlan?
+  /// The packet filter's text for `applied`, if that is not nil.
+  private var loadedRules: String?
   private var isChanging = false
   private var revision = 0
   /// Those of `applied`; nil until they are asked for.
@@ -92,11 +94,11 @@ public actor NodeNetwork {
       if plan.tasks.isEmpty || host.tunnel == nil { try host.check(plan.topology) }
       if plan.tasks.isEmpty { try await HostNetwork.checkContacts(plan.topology.range) }
       // The filter comes first: the tunnel is never open without it.
-      try await PacketFilter(plan).load(isReplacing: plan == old)
+      loadedRules = try await PacketFilter(plan).load(isReplacing: plan == old)
       try await tunnel(of: plan).configure(on: host)
       try await HostForwarding(plan: plan).configure()
-    } else if PacketFilter(plan).text != old.map(PacketFilter.init)?.text {
-      try await PacketFilter(plan).load()
+    } else {
+      loadedRules = try await PacketFilter(plan).load(over: loadedRules)
     }
     if isWhole || old?.datagramPorts.isEmpty != plan.datagramPorts.isEmpty {
       try await PacketFilter(plan).openDockerChains()

@@ -10,13 +10,20 @@ extension PacketFilter {
       + exceptions.map { .dockerException($0) }
   }
 
-  /// - Parameter isReplacing: also drops the chains and policies that another program has put into the tables.
-  func load(isReplacing: Bool = false) async throws(NetworkError) {
+  /// Returns the rules that are now in force.
+  ///
+  /// - Parameters:
+  ///   - loaded: the rules in force, which are not loaded again.
+  ///   - isReplacing: also drops the chains and policies that another program has put into the tables.
+  func load(over loaded: String? = nil, isReplacing: Bool = false) async throws(NetworkError) -> String {
     try plan.topology.checkAddresses()
+    let rules = text
+    guard rules != loaded else { return rules }
     if !plan.tasks.isEmpty { await Self.enableHairpin() }
     let removal = isReplacing ? tables.map { "add table \($0.name)\ndelete table \($0.name)\n" }.joined() : ""
     do {
-      try await Tool.nft.run(["-f", "-"], input: removal + text)
+      try await Tool.nft.run(["-f", "-"], input: removal + rules)
+      return rules
     } catch {
       throw error.namingMissingNftables
     }
