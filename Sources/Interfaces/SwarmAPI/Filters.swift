@@ -34,7 +34,9 @@ struct Filters {
 
   func accepts(_ name: String, _ value: String) -> Bool { accepts(name) { $0.lowercased() == value } }
 
-  func accepts(_ name: String, prefixOf value: String) -> Bool { accepts(name) { value.hasPrefix($0) } }
+  func accepts(_ name: String, prefixOf value: @autoclosure () -> String) -> Bool {
+    self[name].isEmpty || self[name].contains(where: value().hasPrefix)
+  }
 
   func accepts(_ name: String, labels: [String: String]) -> Bool {
     self[name].allSatisfy { filter in

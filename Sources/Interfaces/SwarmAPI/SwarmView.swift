@@ -19,6 +19,7 @@ enum Answer: Equatable {
 struct SwarmView {
   static let stackLabel = "com.docker.stack.namespace"
   static let imageLabel = "com.docker.stack.image"
+  private static let idDigits = Array("0123456789abcdefghijklmnopqrstuvwxyz".utf8)
 
   let view: ClusterView
   let index: ViewIndex
@@ -124,17 +125,22 @@ struct SwarmView {
     _ text: String, in collection: Route.Collection, _ objects: [Object],
     keys: (Object) -> (id: String, name: String)
   ) throws(APIError) -> Object {
-    let keyed = objects.map { (object: $0, keys: keys($0)) }
-    if let identified = keyed.first(where: { $0.keys.id == text }) { return identified.object }
-    let exact = keyed.filter { $0.keys.name == text }
-    let matches = exact.isEmpty ? keyed.filter { $0.keys.id.hasPrefix(text) } : exact
+    var named: [Object] = []
+    var prefixed: [Object] = []
+    for object in objects {
+      let (id, name) = keys(object)
+      if id == text { return object }
+      if name == text { named.append(object) }
+      if id.hasPrefix(text) { prefixed.append(object) }
+    }
+    let matches = named.isEmpty ? prefixed : named
     guard let match = matches.first else {
       throw APIError(.notFound, "\(collection.singular) \(text) not found")
     }
     guard matches.count == 1 else {
       throw APIError(.badRequest, "\(collection.singular) \(text) is ambiguous; use its full ID")
     }
-    return match.object
+    return match
   }
 
   /// An ID in Swarm's format, the same on every node.
@@ -143,8 +149,10 @@ struct SwarmView {
   }
 
   static func id(_ collection: Route.Collection, _ name: String, cluster: String) -> String {
-    SHA256.hash(data: Array("\(cluster)/\(collection.rawValue)/\(name)".utf8)).prefix(25)
-      .map { String($0 % 36, radix: 36) }.joined()
+    let digits = SHA256.hash(data: Array("\(cluster)/\(collection.rawValue)/\(name)".utf8)).withUnsafeBytes {
+      $0.prefix(25).map { idDigits[Int($0 % 36)] }
+    }
+    return String(decoding: digits, as: UTF8.self)
   }
 
   static func isID(_ text: String) -> Bool {

@@ -27,9 +27,14 @@ final class ViewIndex: Sendable {
     let byService: [ServiceName: [DesiredTask]]
     /// By node.
     var reported: [String: [TaskID: TaskReport]] = [:]
+    /// By service, from the reports that are recent enough.
+    let placementProblems: [String?: FailureText]
 
     init(_ view: ClusterView) {
       byService = Dictionary(grouping: view.state.tasks.values, by: \.service)
+      let problems = view.reports.filter { $0.age <= view.maximumReportAge }.flatMap(\.report.problems)
+      let unplaceable = problems.filter { $0.code == .taskUnplaceable }.map { ($0.subject, $0.message) }
+      placementProblems = Dictionary(unplaceable) { first, _ in first }
       for report in view.reports.map(\.report) {
         reported[report.description.name] = Dictionary(report.tasks.map { ($0.task, $0) }) { first, _ in first
         }
@@ -40,6 +45,7 @@ final class ViewIndex: Sendable {
   private let view: ClusterView
   private let builtNetworks = Mutex<Networks?>(nil)
   private let builtTasks = Mutex<Tasks?>(nil)
+  private let builtStacks = Mutex<[String]?>(nil)
 
   init(_ view: ClusterView) { self.view = view }
 
@@ -48,6 +54,14 @@ final class ViewIndex: Sendable {
       let networks = built ?? Networks(view.state)
       built = networks
       return networks
+    }
+  }
+
+  var stacks: [String] {
+    builtStacks.withLock { built in
+      let stacks = built ?? view.state.stacks
+      built = stacks
+      return stacks
     }
   }
 
@@ -61,6 +75,11 @@ final class ViewIndex: Sendable {
 
   /// The service's tasks, by ID.
   func tasks(of service: ServiceName) -> [DesiredTask] { tasks.byService[service] ?? [] }
+
+  /// Why the leader finds no node for a task of the service.
+  func placementProblem(of service: ServiceName) -> FailureText? {
+    tasks.placementProblems[service.description]
+  }
 
   /// The task's entry in its node's last report, however old that is.
   func report(of task: DesiredTask) -> TaskReport? { tasks.reported[task.node]?[task.id] }

@@ -99,7 +99,7 @@ extension SwarmView {
     if let created = state.labels(ofNetwork: name) { return created.dictionary }
     // `docker stack deploy` must create a network anew that only ending containers are on.
     guard index.networks.ofServices.contains(name) else { return [:] }
-    let stack = state.stacks.filter { name.hasPrefix($0 + "_") }.max { $0.count < $1.count }
+    let stack = index.stacks.filter { name.hasPrefix($0 + "_") }.max { $0.count < $1.count }
     return stack.map { [Self.stackLabel: $0] } ?? [:]
   }
 }

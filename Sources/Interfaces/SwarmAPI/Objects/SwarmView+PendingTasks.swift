@@ -41,10 +41,8 @@ extension SwarmView {
 
   /// From the leader's report.
   private func unplaceableReason(of name: ServiceName) -> FailureText? {
-    let problems = view.reports.filter { $0.age <= view.maximumReportAge }.flatMap(\.report.problems)
-    let problem = problems.first { $0.code == .taskUnplaceable && $0.subject == name.description }
-    return problem.map {
-      "no suitable node (\($0.message.encoded.trimmingPrefix("no node for a task of \(name): ")))"
+    index.placementProblem(of: name).map {
+      "no suitable node (\($0.encoded.trimmingPrefix("no node for a task of \(name): ")))"
     }
   }
 

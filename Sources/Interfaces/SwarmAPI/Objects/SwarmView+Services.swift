@@ -6,11 +6,7 @@ internal import Timing
 extension SwarmView {
   typealias NamedService = (name: ServiceName, state: ServiceState)
 
-  /// All services, without the jobs of update commands, which `docker stack deploy --prune` would try to
-  /// remove.
-  var allServices: [NamedService] {
-    state.services.filter { $0.1.updatedService == nil }.map { ($0, $1) }
-  }
+  var allServices: [NamedService] { state.services.filter { $0.1.isListed }.map { ($0, $1) } }
 
   func id(_ service: ServiceName) -> String { id(.services, service.description) }
 
@@ -18,7 +14,14 @@ extension SwarmView {
     if state.providedServices.contains(where: { $0.name.swarmName == text }) {
       throw APIError(.notFound, "service \(text) not found: \(Self.replacement)")
     }
-    return try find(text, in: .services, allServices) { (id($0.name), $0.name.swarmName) }
+    let (names, services) = (state.services.keys, state.services.values)
+    let listed = names.indices.filter { services[$0].isListed }
+    // Each ID costs a hash, and only a whole ID takes precedence over a name.
+    let named = Self.isID(text) ? [] : listed.filter { names[$0].swarmName == text }
+    let place = try find(text, in: .services, named.isEmpty ? listed : named) {
+      (id(names[$0]), names[$0].swarmName)
+    }
+    return (names[place], services[place])
   }
 
   func services(_ request: APIRequest) throws(APIError) -> [JSON] {
@@ -118,13 +121,18 @@ extension SwarmView {
     var (word, message) = rollout.swarmStatus
     // An operator's rollback ends like an update, but Swarm's has its own states.
     if let document = state.record(of: .service(name))?.document, document.service == nil,
-      WrittenDocument(document)?.isRollback == true, ["completed", "paused"].contains(word)
+      ["completed", "paused"].contains(word), WrittenDocument(document)?.isRollback == true
     {
       if word == "completed" { message = "rollback completed" }
       word = "rollback_" + word
     }
     return ["State": word, "Message": disclose(message, of: name), "StartedAt": timestamp(rollout.to)]
   }
+}
+
+extension ServiceState {
+  /// Clients do not see the jobs of update commands, which `docker stack deploy --prune` would try to remove.
+  var isListed: Bool { updatedService == nil }
 }
 
 extension Rollout {

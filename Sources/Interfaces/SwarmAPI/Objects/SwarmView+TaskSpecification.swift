@@ -63,9 +63,10 @@ extension SwarmView {
 
 extension TaskTemplate {
   /// With the digest that it is pinned to, as Docker's client writes it.
-  var swarmImage: String {
-    let name = ImageName(image)
-    guard let digest = imagePin?.digest, name.digest == nil else { return image }
+  var swarmImage: String { Self.swarmImage(image, pinnedTo: imagePin?.digest) }
+
+  static func swarmImage(_ image: String, pinnedTo digest: String?) -> String {
+    guard let digest, case let name = ImageName(image), name.digest == nil else { return image }
     return image + (name.tag == nil ? ":latest@" : "@") + digest
   }
 }

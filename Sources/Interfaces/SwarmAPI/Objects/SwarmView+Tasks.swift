@@ -17,7 +17,7 @@ extension SwarmView {
 
   func tasks(_ request: APIRequest) throws(APIError) -> [JSON] {
     let filters = try Filters(request, allowed: Self.taskFilters)
-    let services = try filters["service"].map(service).map(\.name)
+    let services = Set(try filters["service"].map(service).map(\.name))
     let nodes = try filters["node"].map(node).map(\.name)
     guard filters.accepts("runtime", "container") else { return [] }
     var placed: [(id: TaskID, document: JSON)] = []

@@ -20,7 +20,7 @@ extension SwarmView {
       ]
     } else if let known = state.services[name], try overtakesWriter(of: .service(name), in: name.stack) {
       try replace((name, known), by: specification, body: body, request, in: &write)
-    } else if state.services.keys.contains(where: { $0.swarmName == name.swarmName }) {
+    } else if state.services.keys.lazy.map(\.swarmName).contains(name.swarmName) {
       throw APIError(
         .conflict, "name conflicts with an existing object: service \(name.swarmName) already exists")
     } else if var service = try translate(&specification, as: name, in: &write) {
