@@ -18,7 +18,7 @@ struct WrittenDocument {
 
 extension WrittenDocument {
   init?(_ stored: ObjectRecord.Document?) {
-    guard let stored, let json = JSON(stored: stored.text) else { return nil }
+    guard let stored, let json = JSON(parsing: ByteBuffer(string: stored.text)) else { return nil }
     self.init(specification: json["Spec"], isRollback: json["Rollback"] == .bool(true))
     if let run = json["Deployment"], let stack = run["Stack"]?.text, let start = run["Start"]?.whole,
       let draw = run["Draw"]?.whole
