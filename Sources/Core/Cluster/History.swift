@@ -17,6 +17,17 @@ public struct History: Hashable, Sendable {
     (intents.filter { $0.index > index } + purges.filter { $0.index > index }).sorted { $0.index < $1.index }
   }
 
+  /// The first intent at this index or a later one.
+  public func firstIntent(from index: Index) -> HistoryRecord? {
+    var low = intents.startIndex
+    var high = intents.endIndex
+    while low < high {
+      let middle = low + (high - low) / 2
+      if intents[middle].index < index { low = middle + 1 } else { high = middle }
+    }
+    return low < intents.endIndex ? intents[low] : nil
+  }
+
   mutating func append(_ record: HistoryRecord, isPurge: Bool) {
     if isPurge {
       purges.append(record)

@@ -1,6 +1,5 @@
 internal import Cluster
 internal import Crypto
-internal import DequeModule
 internal import Foundation
 internal import Manager
 internal import NIOHTTP1
@@ -181,14 +180,7 @@ struct SwarmView {
 
   /// The time of a log entry; for one older than the history, the time of the oldest record.
   func timestamp(_ index: Index) -> String {
-    let records = state.history.intents
-    var low = records.startIndex
-    var high = records.endIndex
-    while low < high {
-      let middle = low + (high - low) / 2
-      if records[middle].index < index { low = middle + 1 } else { high = middle }
-    }
-    return Self.timestamp(milliseconds: low < records.endIndex ? records[low].wallClockMilliseconds : 0)
+    Self.timestamp(milliseconds: state.history.firstIntent(from: index)?.wallClockMilliseconds ?? 0)
   }
 
   static func timestamp(milliseconds: Int64) -> String {

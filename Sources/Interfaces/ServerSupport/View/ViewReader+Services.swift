@@ -1,6 +1,5 @@
 package import APIDocuments
 import Cluster
-import DequeModule
 import Manager
 import Timing
 
@@ -133,15 +132,9 @@ extension ViewReader {
 
   /// A task's ID contains the index of the entry that placed it, and the history has that entry's time.
   func placedMilliseconds(_ task: TaskID) -> Int64? {
-    let index = task.placedAt
-    let records = state.history.intents
-    var low = records.startIndex
-    var high = records.endIndex
-    while low < high {
-      let middle = low + (high - low) / 2
-      if records[middle].index < index { low = middle + 1 } else { high = middle }
+    guard let record = state.history.firstIntent(from: task.placedAt), record.index == task.placedAt else {
+      return nil
     }
-    guard low < records.endIndex, records[low].index == index else { return nil }
-    return records[low].wallClockMilliseconds
+    return record.wallClockMilliseconds
   }
 }
