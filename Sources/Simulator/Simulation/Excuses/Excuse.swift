@@ -22,6 +22,7 @@ public enum Excuse: String, CaseIterable, Sendable {
   case addressInUse, dampedIngress, rateLimit, routedByProvider, routedNodeFailed
   // Intended waits
   case retainedOrphan, avoidedNode, delayedTransfer, strandedUpdate, fillRetry, replacementPause, portWait
+  case backupRetry
   // The models
   case lateStart, shortCertificate
 
@@ -336,6 +337,11 @@ public enum Excuse: String, CaseIterable, Sendable {
         scope: [.convergence],
         reason: "A shared volume's fill has failed, and the status says that it is tried again.",
         end: "After 5 minutes.")
+    case .backupRetry:
+      Terms(
+        scope: [.convergence],
+        reason: "A fill waits for its database's first backup, which failed before the faults ended.",
+        end: "The backup's next attempt is due.", manual: "backups.md#failures")
     case .delayedTransfer:
       Terms(
         scope: [.convergence],

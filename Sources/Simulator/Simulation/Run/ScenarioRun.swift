@@ -215,10 +215,11 @@ public struct ScenarioRun: Sendable {
       activateAll()
     }
     let start = lastRequest ?? simulation.now
+    let lastEntry = simulation.newestState?.appliedIndex ?? 0
     var end = start + eventually.within
     let goals = eventually.goals
     while !goals.allSatisfy({ simulation.meets($0) }), simulation.isGoingOn {
-      if simulation.isDrawn, simulation.waitsByDesign(for: goals, since: start) {
+      if simulation.isDrawn, simulation.waitsByDesign(for: goals, since: start, lastEntry: lastEntry) {
         end = simulation.now + eventually.within
       }
       guard simulation.now < end else {

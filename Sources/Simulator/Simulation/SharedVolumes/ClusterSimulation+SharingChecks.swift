@@ -1,4 +1,5 @@
 import Cluster
+import Raft
 import Timing
 
 // MARK: `Invariant.sharedFilesAreKept`
@@ -145,5 +146,25 @@ extension ClusterSimulation {
       && reportedProblems.contains { problem in
         problem.code == .sharingFailed && failed.contains { $0.source == problem.subject }
       }
+  }
+
+  /// The delays after failed backups, according to `backups.md`.
+  private static let backupRetries = RetryPolicy<Duration>(first: .seconds(60), limit: .seconds(64 * 60))
+
+  /// Whether a fill needs its database's first backup, whose next attempt is not due yet, and the status says so.
+  ///
+  /// A backup that began after `lastEntry` had no reason to fail, so its delay does not count.
+  func fillAwaitsRetry(ofBackupBegunBy lastEntry: Index) -> Bool {
+    guard sharing.isActive, let leader, let state = newestState else { return false }
+    return state.sharedVolumes.values.contains { volume in
+      guard volume.fill != nil, state.volumes.backedUp(source: volume.source) != nil,
+        let backups = state.databases[volume.specification.database]?.backups,
+        backups.lastGoodBackup == nil, backups.failures > 0,
+        let failed = backups.lastBackup, failed.id <= lastEntry
+      else { return false }
+      let delay = Self.backupRetries.delay(afterFailures: backups.failures)
+      return abs(wallMilliseconds(of: leader) - failed.endedMilliseconds) < delay.milliseconds
+        && reportedProblems.contains { $0.code == .sharingFailed && $0.subject == volume.source }
+    }
   }
 }
