@@ -16,17 +16,17 @@ from timing import within
 
 pytestmark = pytest.mark.full
 
-MANUAL = lab.ROOT / "deploy/docs/troubleshooting.md"
+MANUAL = lab.ROOT / "deploy/docs"
 shared = case(tolerance=lab.DEFAULT_TOLERANCE, shared=True)
 
 
-def section(title):
-    return MANUAL.read_text().split(f"\n## {title}\n")[1].split("\n## ")[0]
+def section(title, page="troubleshooting.md"):
+    return (MANUAL / page).read_text().split(f"\n## {title}\n")[1].split("\n## ")[0]
 
 
 def commands(text):
     """The arguments of the section's commands, for the lab's database."""
-    return [line.replace("shop", NAME).split() for line in re.findall(r"^    \$ tercet (.*)", text, re.MULTILINE)]
+    return [line.replace("shop", NAME).split() for line in re.findall(r"^    (?:\$ )?tercet (.*)", text, re.MULTILINE)]
 
 
 def logs(*arguments, exit_code=0):
@@ -60,11 +60,12 @@ def test_manual_finds_lock(drill):
 
 @shared
 def test_manual_finds_slow_query(drill):
-    """The section's parameter and commands show a slow query of either server, without its bind parameters."""
+    """The manual's parameters and command show a slow query of either server, without its bind parameters."""
     text = section("A query is slow")
-    deploying, reading = commands(text)
-    check(deploying[0] == "deploy", "the parameter is deployed")
-    drill.deploy(**dict(re.findall(r"^      (\w+): (.*)", text, re.MULTILINE)))
+    (reading,) = commands(text)
+    check("(guide/databases.md#log-slow-queries)" in text, "the section links to the parameters")
+    parameters = section("Log slow queries", page="guide/databases.md")
+    drill.deploy(**dict(re.findall(r"^      (\w+): (\S+)", parameters, re.MULTILINE)))
     within(20, "b has the threshold", lambda: servers.setting("b", "log_min_duration_statement") != "-1")
     with cluster.following(*reading) as output:
         for zone in "ab":
