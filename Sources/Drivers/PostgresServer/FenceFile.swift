@@ -27,6 +27,24 @@ enum FenceFile {
   }
 }
 
+extension DatabaseDirectory {
+  /// Whether the owner of the data may read the two files that make up the fence. The guard cannot tell by reading them,
+  /// because it runs as root.
+  package var canServerReadFence: Bool {
+    var server = stat()
+    guard stat(data, &server) == 0 else { return false }
+    return [AccessRules.hostFile, FenceFile.name].allSatisfy { name in
+      var file = stat()
+      guard stat(data + "/" + name, &file) == 0 else { return false }
+      let permission =
+        if file.st_uid == server.st_uid { S_IRUSR } else if file.st_gid == server.st_gid { S_IRGRP } else {
+          S_IROTH
+        }
+      return file.st_mode & permission != 0
+    }
+  }
+}
+
 // The guard may close a fence and open it again while no manager looks, so it leaves a mark.
 extension DatabaseDirectory {
   private var fenceMark: String { path + "/fenced" }

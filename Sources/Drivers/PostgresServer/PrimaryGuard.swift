@@ -130,7 +130,7 @@ public struct PrimaryGuard {
     guard proof.server != server.identity, let holds = fenceCheck.holds(on: server) else { return }
     proof = holds ? (server.identity, 0) : (nil, proof.leaks + 1)
     guard !holds else { return }
-    if proof.leaks > Self.toleratedLeaks { killServer() } else { server.signal(SIGHUP) }
+    if proof.leaks > Self.toleratedLeaks { Self.killServer(in: data) } else { server.signal(SIGHUP) }
   }
 
   private mutating func forgetProof() {
@@ -139,7 +139,9 @@ public struct PrimaryGuard {
     sweep = SessionSweep()
   }
 
-  private func killServer() { for pid in ServerProcess.all(in: data) { kill(pid, SIGKILL) } }
+  private static func killServer(in data: String) {
+    for pid in ServerProcess.all(in: data) { kill(pid, SIGKILL) }
+  }
 
   /// Judges a server that is overloaded or hung by its configuration file and process titles.
   private func seemsExposed(_ server: ServerProcess) -> Bool {
@@ -161,11 +163,16 @@ public struct PrimaryGuard {
       guard !isClosed || Self.restoreRules(in: directory),
         FenceFile.set(isClosed: isClosed, in: directory.data)
       else { return }
-      server.signal(SIGHUP)
+      // `verify` would find this too, but only after the hold has ended and the server has answered clients.
+      if isClosed, !directory.canServerReadFence {
+        Self.killServer(in: directory.data)
+      } else {
+        server.signal(SIGHUP)
+      }
       written.signal()
     }
     guard written.wait(timeout: .now() + .milliseconds(400)) == .timedOut, isClosed else { return }
-    killServer()
+    Self.killServer(in: data)
   }
 
   /// An edited `pg_hba.conf` may not load, or let clients in ahead of the fence. Returns whether it is the manager's now.

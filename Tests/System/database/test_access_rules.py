@@ -86,9 +86,30 @@ def test_fence_holds(drill, name):
 
 @altered
 def test_fence_is_verified(drill):
-    """A server that cannot load even the right rules is killed."""
+    """A server that cannot read even the right rules is killed instead of being left to answer clients."""
     with frozen(servers.manager("a")):
         rules_file().chmod(0)
         check_fence(drill)
         check(not servers.processes("a", "--exact", "postgres"), "the server has ended")
         rules_file().chmod(0o600)
+
+
+def sealed(body):
+    """The first line is the checksum (FNV-1a) by which Tercet recognises its own files."""
+    checksum = 0x811C9DC5
+    for byte in body.encode():
+        checksum = (checksum ^ byte) * 0x01000193 % 2**32
+    return f"# Checksum {checksum:08X}\n{body}"
+
+
+@altered
+def test_failed_reload_is_noticed(drill):
+    """If the files look right and still do not load, the guard finds the fence open by connecting."""
+    rules = rules_file().read_text()
+    with frozen(servers.manager("a")):
+        rules_file().write_text(sealed(EDITS["typo"](rules.partition("\n")[2])))
+        cut = lab.cut("a")
+        drill.check_failover(cut, 3)
+        within(5, "the server has ended", lambda: not servers.processes("a", "--exact", "postgres"), cut)
+        check("pg_hba.conf was not reloaded" in servers.postgres_log("a"), "it had kept its old rules")
+        rules_file().write_text(rules)
