@@ -65,14 +65,9 @@ extension BackupJob {
     let lastCommit = replay.lastCommit
     guard replay.isToEnd else { return (lastCommit, nil) }
     let connection = try scratch.session.connect(to: replay.server)
-    let reached = try connection.query(
-      "SELECT pg_walfile_name(pg_last_wal_replay_lsn() + 1)", within: .seconds(30)
-    ).first?[0]
     let remedy = replay.remedy
-    if let reached, let last = stanza?.lastSegment, reached.dropFirst(8) < last.dropFirst(8) {
-      throw BackupError(
-        "the WAL after backup \(backup.label) has a gap or is damaged at segment \(reached.dropFirst(8)); \(remedy)",
-        .damaged)
+    if let gap = try gap(after: backup, of: stanza, on: connection) {
+      throw BackupError("\(gap); \(remedy)", .damaged)
     }
     // The test commit follows every commit that the run has to restore.
     if try TestCommit(token: work.token).stage(on: connection) != nil { return (lastCommit, nil) }
@@ -89,6 +84,19 @@ extension BackupJob {
         "the archive lacks the primary's newest commits; \(remedy); "
           + (failure ?? "`tercet status` shows why WAL is not archived"))
     }
+  }
+
+  /// Names the segment at which a replay to the end of the WAL has stopped; nil unless the archive has later segments.
+  func gap(after backup: BackupCatalog.Backup, of stanza: BackupCatalog.Stanza?, on connection: Connection)
+    throws -> FailureText?
+  {
+    let reached = try connection.query(
+      "SELECT pg_walfile_name(pg_last_wal_replay_lsn() + 1)", within: .seconds(30)
+    ).first?[0]
+    guard let reached, let last = stanza?.lastSegment, reached.dropFirst(8) < last.dropFirst(8) else {
+      return nil
+    }
+    return "the WAL after backup \(backup.label) has a gap or is damaged at segment \(reached.dropFirst(8))"
   }
 
   /// Whether a `DROP DATABASE` has destroyed the site's database or one of its stores, and has not committed.

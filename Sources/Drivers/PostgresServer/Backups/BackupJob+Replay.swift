@@ -64,7 +64,8 @@ extension BackupJob {
       result = try await run(to: .before(position), fetchingWith: fetcher.command)
     }
     if let result { return result }
-    let failure = recoveryFailure(of: scratch, catalog[backup.stanza], from: backup)
+    let stanza = catalog[backup.stanza]
+    let failure = recoveryFailure(of: scratch, stanza, from: backup)
     guard scratch.hasMissedTarget else { throw failure }
     let lastCommit = scratch.lastCommit
     let mayEndEarly = work.mayEndEarly(
@@ -72,7 +73,7 @@ extension BackupJob {
     guard idle != nil || mayEndEarly else { throw failure }
     // Postgres has kept the segments that it has replayed. Any further ones could hold later commits.
     guard var whole = try await run(to: .endOfWAL, fetchingWith: "exit 1") else {
-      throw recoveryFailure(of: scratch, catalog[backup.stanza], from: backup)
+      throw recoveryFailure(of: scratch, stanza, from: backup)
     }
     whole.lastCommit = whole.lastCommit ?? lastCommit
     if let idle, try hasReached(idle, whole.server, in: scratch) {
@@ -80,7 +81,10 @@ extension BackupJob {
       return whole
     }
     if let shortfall = whole.shortfall {
-      throw BackupError("the archived WAL ends before that time: \(shortfall); \(whole.remedy)", .damaged)
+      // A replay that stops at a gap never gets to the archive's last files.
+      let gap = try gap(after: backup, of: stanza, on: scratch.session.connect(to: whole.server))
+      let text = missedTarget(": \(gap ?? shortfall); \(whole.remedy)", after: backup, of: stanza)
+      throw BackupError(text, .damaged)
     }
     guard mayEndEarly else { throw failure }
     try scratch.warn("its archive ends before the volume's backup began, so it may be older than the files")
@@ -276,6 +280,15 @@ extension BackupJob {
     return server
   }
 
+  /// The message for a time that the WAL does not reach. It names the next time that a later backup restores.
+  private func missedTarget(
+    _ detail: FailureText, after backup: BackupCatalog.Backup, of stanza: BackupCatalog.Stanza?
+  ) -> FailureText {
+    let text: FailureText = "the archived WAL ends before that time\(detail)"
+    guard let later = stanza?.backups.first(where: { $0.ended > backup.ended }) else { return text }
+    return "\(text); it can be restored again from \(utcText(milliseconds: (later.ended + 1) * 1_000))"
+  }
+
   private func recoveryFailure(
     of scratch: ScratchServer, _ stanza: BackupCatalog.Stanza?, from backup: BackupCatalog.Backup
   ) -> BackupError {
@@ -285,14 +298,8 @@ extension BackupJob {
           + "restore to an earlier time, or from a later backup", .damaged)
     }
     guard !scratch.hasMissedTarget else {
-      let later = stanza?.backups.first { $0.ended > backup.ended }
-      let resumes: FailureText? = later.map {
-        "; it can be restored again from \(utcText(milliseconds: ($0.ended + 1) * 1_000))"
-      }
-      return BackupError(
-        "the archived WAL ends before that time"
-          + (scratch.lastCommit.map { "; its last commit is at \($0)" } ?? "")
-          + (resumes ?? ""))
+      let detail: FailureText? = scratch.lastCommit.map { "; its last commit is at \($0)" }
+      return BackupError(missedTarget(detail ?? "", after: backup, of: stanza))
     }
     let ended = BackupError("the scratch server was ended while it replayed WAL")
     let lead = "the WAL after backup \(backup.label) cannot be replayed"
