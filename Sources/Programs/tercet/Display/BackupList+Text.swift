@@ -66,7 +66,7 @@ extension BackupList {
       first.restoredFrom.map { "restored from \($0)" },
       first.own == true ? "this database's" : "not known as this database's",
     ]
-    var ranges: [(from: Int64, until: Int64, archived: Int64, missing: String?)] = []
+    var ranges: [(label: String, from: Int64, until: Int64, archived: Int64, missing: String?)] = []
     var unusable: [String] = []
     for backup in backups {
       guard let until = backup.restorableUntilMilliseconds else {
@@ -81,18 +81,21 @@ extension BackupList {
         if until > backup.endedMilliseconds { ranges[ranges.count - 1].until = max(last.until, until) }
         ranges[ranges.count - 1].archived = max(last.archived, archived)
       } else {
-        ranges.append((backup.endedMilliseconds, until, archived, backup.missingSegment))
+        ranges.append((backup.label, backup.endedMilliseconds, until, archived, backup.missingSegment))
       }
     }
     var lines = ["", "History \(first.stanza) (\(facts.compactMap(\.self).joined(separator: ", ")))"]
     for (place, range) in ranges.enumerated() {
-      var times = range.until > range.from ? "\(time(range.from)) to \(time(range.until))" : "without --to"
+      let next = ranges.dropFirst(place + 1).first.map { time($0.from) }
+      let endsAtGap = next != nil || range.missing != nil
+      // A restore without `--to` begins with the newest backup, and fails at a gap.
+      let options = endsAtGap ? "with --backup \(range.label) --to backup" : "without --to"
+      var times = range.until > range.from ? "\(time(range.from)) to \(time(range.until))" : options
       if range.archived - range.until > usualLagMilliseconds {
         times += ", and perhaps from \(time(range.until)) to \(time(range.archived))"
       }
       lines.append("  restorable  \(times)")
-      let next = ranges.dropFirst(place + 1).first.map { time($0.from) }
-      guard next != nil || range.missing != nil else { continue }
+      guard endsAtGap else { continue }
       lines.append(
         "  gap         \(time(range.archived)) to \(next ?? "the next backup")"
           + (range.missing.map { ": the WAL file \($0) is missing" } ?? ""))
