@@ -49,6 +49,8 @@ extension FeatureLevel {
   static let searchesVolumes = FeatureLevel(rawValue: 13)
   /// An operator can delete an unused volume's record.
   static let forgetsVolumes = FeatureLevel(rawValue: 13)
+  /// An edit of a service is checked only against the services of its stack that it could conflict with.
+  static let checksEditsAlone = FeatureLevel(rawValue: 13)
   /// The records of removed stacks are bounded: `StackRecord.maximumRemoved`.
   static let forgetsRemovedStacks = FeatureLevel(rawValue: 13)
   /// A service can have `RestartPolicy.isUnstated`.

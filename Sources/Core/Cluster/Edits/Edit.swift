@@ -69,6 +69,10 @@ public struct Edit: Hashable, Sendable {
     }
   }
 
+  package var hasRoutes: Bool {
+    if case .service(let service, _, _, _) = change { !service.routes.isEmpty } else { false }
+  }
+
   var hasReplicaOrigin: Bool {
     if case .service(let service, _, _, _) = change { service.replicaOrigin != nil } else { false }
   }

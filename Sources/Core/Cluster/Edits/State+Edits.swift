@@ -145,15 +145,30 @@ extension State {
     return services[name] == known ? outcome : .accepted
   }
 
-  /// The steps of a stack's deployment, for one service. The stack's other services take part in the checks
-  /// only: deploying them too would retry their paused rollouts.
+  /// The stack's other services that publish one of this one's ports, or have the name of one of its commands' jobs.
+  /// Docker's client writes a stack service by service, so checking all of them each time would take quadratic time.
+  private func rivals(of service: Service, as name: ServiceName) -> [Service] {
+    let ports = Set(
+      (service.template.ports + (services[name]?.specification.template.ports ?? [])).map(\.published))
+    let jobs = service.updateCommands?.stages.map { $0.job(of: service.name) } ?? []
+    let takesAll = featureLevel < .checksEditsAlone
+    guard takesAll || !ports.isEmpty || !jobs.isEmpty else { return [] }
+    return services.declared(inStack: name.stack).filter { other in
+      guard other.name != name.service else { return false }
+      return takesAll || jobs.contains(other.name)
+        || other.template.ports.contains { ports.contains($0.published) }
+    }
+  }
+
+  /// The steps of a stack's deployment, for one service. Its `rivals` take part in the checks only: deploying them too
+  /// would retry their paused rollouts.
   ///
   /// - Parameter keepsPin: whether a template that is unchanged but for a missing pin keeps the deployed one.
   private mutating func deployAlone(
     _ service: Service, as name: ServiceName, login: RegistryLogin?, keepsPin: Bool = true,
     in deployment: UInt64? = nil
   ) -> Outcome {
-    let others = services.declared(inStack: name.stack).filter { $0.name != name.service }
+    let others = rivals(of: service, as: name)
     var draft = services.keepingReplicas(in: Stack(name: name.stack, services: others + [service]))
     draft.images = login.map { StackImages(logins: [$0]) }
     do throws(SecretRefusal) { draft = try secrets.resolved(draft, certificates: certificates) } catch {

@@ -115,17 +115,24 @@ extension Workloads {
     in deployment: UInt64? = nil
   ) {
     guard log.level >= .holdsDependents else { return }
-    let names = services.filter { $0.stack == stack && $1.updatedService == nil }.map(\.0)
+    // Any other service neither waits nor is waited for.
+    let changed = Set(services.changes(since: former).map(\.key))
+    let names = services.filter { name, service in
+      name.stack == stack && service.updatedService == nil
+        && (service.gate != .open || service.isAwaitedJob || changed.contains(name))
+    }.map(\.0)
     let owing = names.filter(holdsDependents)
     for name in names {
       guard var service = services[name] else { continue }
       let old = former[name]
-      let isChanged = old?.specification.template != service.specification.template
-      guard old?.gate != .open || isChanged || getsAwaitedRun(name) else { continue }
+      guard
+        old?.gate != .open || old?.specification.template != service.specification.template
+          || getsAwaitedRun(name)
+      else { continue }
       let isFirst = old?.isJob != service.isJob || old?.gate == .beforeFirstVersion
       var wait = service.wait ?? UpdateWait()
       if deployed.contains(name.service) {
-        wait = UpdateWait(deployment: isFirst || mayFollow(name, among: names, in: former) ? deployment : nil)
+        wait = UpdateWait(deployment: isFirst || mayFollow(name, in: former) ? deployment : nil)
       }
       let awaited = owing.filter { other in
         guard other != name, follows(name, other) else { return false }
@@ -143,13 +150,12 @@ extension Workloads {
   }
 
   /// Whether a later service of a deployment may bring a command for this one's update. The label may be new.
-  private func mayFollow(
-    _ name: ServiceName, among names: [ServiceName], in former: ServiceMap
-  ) -> Bool {
-    names.contains {
-      $0 != name
-        && (former[$0]?.specification.updateCommands?.before != nil
-          || former[$0]?.imageName == former[name]?.imageName)
+  private func mayFollow(_ name: ServiceName, in former: ServiceMap) -> Bool {
+    let imageName = former[name]?.imageName
+    return services.contains { other, service in
+      guard other.stack == name.stack, other != name, service.updatedService == nil else { return false }
+      return former[other]?.specification.updateCommands?.before != nil
+        || former[other]?.imageName == imageName
     }
   }
 

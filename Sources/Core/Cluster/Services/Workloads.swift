@@ -32,7 +32,8 @@ public struct Workloads {
       state.recordRoutes()
       if log.level >= .acceptsRollbacks { state.rollout?.acceptRollback() }
     }
-    services[name] = state
+    // An unchanged service keeps its storage, and so compares with earlier states in constant time.
+    if state != former { services[name] = state }
   }
 
   mutating func removeService(_ name: ServiceName) { removeServices([name]) }

@@ -31,7 +31,7 @@ package struct RouteReview: Sendable {
   package static func isNeeded(for intent: Intent, in state: State) -> Bool {
     switch intent {
     case .deploy(let stack) where stack.hasRoutes: true
-    case .edit: true
+    case .edit(let edit) where edit.hasRoutes: true
     default: intent.mayChangeRoutes && state.services.contains { !$0.1.specification.routes.isEmpty }
     }
   }

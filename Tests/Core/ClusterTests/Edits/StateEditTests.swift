@@ -33,6 +33,25 @@ struct StateEditTests {
     #expect(replica.state.services[shopWeb]?.specification.template.image == "web:2")
   }
 
+  @Test("an edit cannot take a port or a job's name from another service of its stack, in either order")
+  func rivals() {
+    var web = Service(name: "web", template: template("web:1"))
+    web.template.ports = [Port(target: 80, published: 8_080)]
+    web.updateCommands = UpdateCommands(after: ["true"])
+    var proxy = Service(name: "proxy", template: template("proxy:1"))
+    proxy.template.ports = web.template.ports
+    let namesake = Service(name: UpdateCommands.Stage.after.job(of: "web"), template: template("web:1"))
+    for (first, second) in [(web, proxy), (proxy, web), (web, namesake), (namesake, web)] {
+      var replica = replica
+      let edits = [first, second].map {
+        Intent.edit(Edit(.service($0, stack: "shop", login: nil, restarts: false)))
+      }
+      replica.accept(edits[0], put("worker"))
+      let outcome = replica.apply(edits[1])
+      #expect(outcome.isRefused, "\(second.name) after \(first.name)")
+    }
+  }
+
   @Test("every change of a service changes its version, and the placement of its tasks does not")
   mutating func versions() {
     replica.accept(put("web"))

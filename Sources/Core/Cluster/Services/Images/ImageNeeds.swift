@@ -55,7 +55,7 @@ extension PlanningState {
       guard revision.number == service.revision else {
         return (image, image.isResolved && revision.number == service.rollbackTarget ? .former : .spare)
       }
-      if fits, awaitedImage(of: name) != nil { return (image, .awaited) }
+      if fits, service.rollout != nil, awaitedImage(of: name) != nil { return (image, .awaited) }
       // A job that reroutes visitors runs during an outage, so it cannot wait for a registry, resolved or not.
       let isAvailable =
         image.isResolved || (service.isJob ? reroutes(name) : runsOnSource(name, service.revision, for: node))

@@ -134,7 +134,7 @@ extension State {
       return .coded(.sharing(refusal))
     }
     let storage = storage
-    for (name, service) in services {
+    for (name, service) in services where service.hasMounts {
       guard let volume = storage.undecidedVolume(of: name) else { continue }
       // A service that is split already stands in the way of no other stack, and may still shrink and restart.
       if !intent.declares(name), former.storage.undecidedVolume(of: name) != nil,
