@@ -55,13 +55,17 @@ actor Inventory {
   }
 
   private func stall(of container: ContainerObservation) -> Duration? {
-    container.health == .unhealthy ? progress[container.container]?.stall : nil
+    container.health == .unhealthy || container.hasPassedEarly ? progress[container.container]?.stall : nil
   }
 
-  private func watchFailingContainers() {
-    progress = progress.filter { isFailing($0.key) }
-    for (id, known) in seen where known.inspection.isFailing && progress[id] == nil {
-      progress[id] = known.inspection.process.flatMap(ProgressWatch.init)
+  /// The engine counts no failure in the start period, which it does not end for an early pass.
+  private func watchFailing(among containers: [ContainerObservation]) {
+    let failing = Set(
+      containers.filter { isFailing($0.container) || $0.hasPassedEarly && $0.failedCheckMilliseconds > 0 }
+        .map(\.container))
+    progress = progress.filter { failing.contains($0.key) }
+    for id in failing where progress[id] == nil {
+      progress[id] = seen[id]?.inspection.process.flatMap(ProgressWatch.init)
     }
   }
 
@@ -112,13 +116,10 @@ actor Inventory {
       for try await (id, seen) in group { next[id] = seen }
     }
     seen = next
-    watchFailingContainers()
-    let inspected = next.values.map { known in
-      var observation = known.inspection.observation
-      observation.stall = stall(of: observation)
-      return observation
-    }
-    let present = await engine.archive?.recordHealth(of: inspected) ?? inspected
+    let inspected = next.values.map(\.inspection.observation)
+    var present = await engine.archive?.recordHealth(of: inspected) ?? inspected
+    watchFailing(among: present)
+    for place in present.indices { present[place].stall = stall(of: present[place]) }
     let removed = started.filter { last in !present.contains { $0.task == last.task } }
     let observations = (present + removed).sorted { ($0.task, $0.container) < ($1.task, $1.container) }
     let oneOffs = engine.oneOffs(among: listed)

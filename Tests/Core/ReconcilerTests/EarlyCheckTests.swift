@@ -158,6 +158,25 @@ struct EarlyCheckTests {
     #expect(task.phase == .unhealthy && task.wasHealthy && task.awaitsOwnCheck)
   }
 
+  @Test(
+    "a task that has passed early hangs within its start period only while it listens and shows no progress",
+    arguments: [("0.0.0.0", 6, true), ("0.0.0.0", 5, false), ("127.0.0.1", 6, false)])
+  mutating func hang(address: String, stallSeconds: Int, isHung: Bool) throws {
+    try start()
+    let listener = ListeningSocket(address: try #require(IPAddress(address)), port: 8_080)
+    _ = try phase(after: .done)
+    see {
+      $0.checkRules.startPeriod = .seconds(600)
+      $0.checkTime = .seconds(6)
+      $0.listeners = [listener]
+      $0.failedCheckMilliseconds = 1_000
+      $0.stall = .seconds(stallSeconds)
+    }
+    let task = report().tasks[0]
+    #expect(task.phase == (isHung ? .unhealthy : .starting))
+    #expect(task.isHung == isHung && task.wasHealthy == isHung)
+  }
+
   @Test("a running check does not delay the container's removal")
   mutating func removal() throws {
     try start()

@@ -22,6 +22,8 @@ extension ContainerObservation {
   /// whose progress the driver cannot see counts as busy.
   var isHung: Bool {
     guard mayRecover, let stall else { return false }
+    // A program that has closed its ports after an early pass may be between two stages of its start.
+    guard health == .unhealthy || listensOnPort else { return false }
     return checkTime > .zero && stall >= checkTime
   }
 

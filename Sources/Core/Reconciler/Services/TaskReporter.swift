@@ -82,7 +82,10 @@ struct TaskReporter: Equatable, Sendable {
       let why = outOfMemory ? "out of memory" : message.isEmpty ? "ended with code \(code)" : message
       return .ended(succeeded: code == 0 && !outOfMemory, message: why)
     case .running:
-      if container.health == .unhealthy || container.earlyCheck == .refuted { return .unhealthy }
+      // The engine ignores failures in the start period, but a task that has passed early has had visitors.
+      if container.health == .unhealthy || container.earlyCheck == .refuted || container.isHung {
+        return .unhealthy
+      }
       guard container.isHealthy else { return .starting }
       let lacksPort = !record.ports.unreachable.isEmpty || awaitedPorts.has(own.id)
       return isServing(own, record.ports) && !lacksPort ? .serving : .healthy
