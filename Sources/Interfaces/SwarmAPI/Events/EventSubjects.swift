@@ -86,7 +86,8 @@ struct EventSubjects: Sendable {
         events.append(event("create", subject))
         continue
       }
-      let (former, current) = (old.facts.attributes, subject.facts.attributes)
+      let former = old.facts.attributes
+      let current = subject.facts.attributes
       guard old.version != subject.version || former != current else { continue }
       var details: [String: String] = [:]
       for (key, value) in current where former[key] != value {

@@ -14,7 +14,8 @@ extension SwarmView {
     if state.providedServices.contains(where: { $0.name.swarmName == text }) {
       throw APIError(.notFound, "service \(text) not found: \(Self.replacement)")
     }
-    let (names, services) = (state.services.keys, state.services.values)
+    let names = state.services.keys
+    let services = state.services.values
     let listed = names.indices.filter { services[$0].isListed }
     // Each ID costs a hash, and only a whole ID takes precedence over a name.
     let named = Self.isID(text) ? [] : listed.filter { names[$0].swarmName == text }
