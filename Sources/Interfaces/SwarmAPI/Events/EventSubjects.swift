@@ -66,7 +66,7 @@ struct EventSubjects: Sendable {
   }
 
   func events(since earlier: EventSubjects, at milliseconds: Int64) -> [SwarmEvent] {
-    func event(_ action: String, _ subject: Subject, _ details: [String: String] = [:]) -> SwarmEvent {
+    func event(_ action: String, of subject: Subject, details: [String: String] = [:]) -> SwarmEvent {
       let (collection, id, name) = identity(of: subject.object)
       return SwarmEvent(
         type: collection.singular, action: action, id: id, attributes: details.merging(["name": name]) { $1 },
@@ -80,10 +80,10 @@ struct EventSubjects: Sendable {
     let after = subjects[start...].dropLast(end)
     let known = Dictionary(before.map { ($0.object, $0) }) { $1 }
     let present = Set(after.map(\.object))
-    var events = before.reversed().filter { !present.contains($0.object) }.map { event("remove", $0) }
+    var events = before.reversed().filter { !present.contains($0.object) }.map { event("remove", of: $0) }
     for subject in after where known[subject.object] != subject {
       guard let old = known[subject.object] else {
-        events.append(event("create", subject))
+        events.append(event("create", of: subject))
         continue
       }
       let former = old.facts.attributes
@@ -94,7 +94,7 @@ struct EventSubjects: Sendable {
         details[key + ".old"] = former[key]
         details[key + ".new"] = value
       }
-      events.append(event("update", subject, details))
+      events.append(event("update", of: subject, details: details))
     }
     return events
   }

@@ -122,7 +122,7 @@ extension SwarmView {
     var (word, message) = rollout.swarmStatus
     // An operator's rollback ends like an update, but Swarm's has its own states.
     if let document = state.record(of: .service(name))?.document, document.service == nil,
-      ["completed", "paused"].contains(word), WrittenDocument(document)?.isRollback == true
+      ["completed", "paused"].contains(word), let written = WrittenDocument(document), written.isRollback
     {
       if word == "completed" { message = "rollback completed" }
       word = "rollback_" + word
