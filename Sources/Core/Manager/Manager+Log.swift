@@ -12,6 +12,8 @@ extension Manager {
   /// The controllers' delay after a refused decision. Either their state was stale or they have a bug, and
   /// then they must not flood the log.
   private static let refusedDecisionDelay = Duration.milliseconds(500)
+  /// How long an edit of `docker stack deploy` waits for further ones: see `requestPass`.
+  private static let deploymentPassDelay = Duration.milliseconds(200)
 
   /// Steps Raft and carries out what concerns this manager itself; returns why a proposal was refused, if one
   /// was.
@@ -119,7 +121,7 @@ extension Manager {
       if !state.access.workers.isEmpty { leading?.workers.hurry() }
     } else {
       leading?.workers.source.stateChanged()
-      changes.needsPass = true
+      requestPass(after: proposal.intent, at: now)
     }
     guard let request = proposal.request else {
       if applied.outcome.isRefused, index <= leading?.decidedThrough ?? 0 {
@@ -132,6 +134,17 @@ extension Manager {
     let isEndpointPurge = request == clients.requests.purgeEntry
     let answer = isEndpointPurge && !applied.outcome.isRefused ? Answer.purged : .applied(applied)
     for token in clients.requests.remove(request) { effects.append(.answer(token, answer)) }
+  }
+
+  /// Docker's client writes a stack service by service, and each pass reads all services. Such edits therefore share a
+  /// pass. Any other change brings it forward.
+  private mutating func requestPass(after intent: Intent, at now: Instant) {
+    guard case .edit(let edit) = intent, edit.deployment != nil else {
+      changes.needsPass = true
+      return
+    }
+    changes.isViewNew = true
+    postponedPass = min(postponedPass, now + Self.deploymentPassDelay)
   }
 
   /// The state has reached the minimum level. The others have had no report until now, and this node has been absent.

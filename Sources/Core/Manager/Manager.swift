@@ -28,6 +28,8 @@ public struct Manager: Sendable {
   var upgradeGrace: UpgradeGrace?
   var reconciler: Reconciler
   var changes = Changes(needsPass: true)
+  /// When the passes are due for edits that have had none yet.
+  var postponedPass = Instant.never
   var wallClockMilliseconds: Int64 = 0
   var wallClockReadAt = Instant.origin
   /// Why the manager has stopped for good; nil while it works.
@@ -129,7 +131,7 @@ public struct Manager: Sendable {
     if managers.acquaintances.refusal != nil { return nextHandshake }
     var deadline = min(raft.nextDeadline, reporting.nextReport, contact.heldAppends.nextDeadline)
     if !clients.isIdle { deadline = min(deadline, clients.nextDeadline(hasLeader: intentReceiver != nil)) }
-    deadline = min(deadline, reconciler.nextPass, reconciler.caches.nextCachePass)
+    deadline = min(deadline, postponedPass, reconciler.nextPass, reconciler.caches.nextCachePass)
     deadline = min(deadline, nextHandshake, nextIntroduction, nextWorkerPass)
     if raft.isLeader, raft.isCurrent, mayDecide, let nextPass = leading?.nextPass {
       deadline = min(deadline, max(nextPass, leaderBackoff.decideAfter))
@@ -216,6 +218,9 @@ public struct Manager: Sendable {
     while !contact.heldAppends.isEmpty, let message = contact.heldAppends.takeDue(at: now) {
       effects.append(.raft(message))
     }
+    // A report must not tell of an entry that has had no pass.
+    if now >= postponedPass || postponedPass != .never && isReportDue(at: now) { changes.needsPass = true }
+    if changes.needsPass { postponedPass = .never }
     if changes.needsPass || now >= reconciler.nextPass {
       reconcile(at: now, into: &effects)
     } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass, state.isOperable,
@@ -225,9 +230,7 @@ public struct Manager: Sendable {
     }
     // Report before the controllers run, so that they see their own node's changes. The leader's report also
     // includes its controllers' problems.
-    if changes.needsPass || (changes.hasChanges && raft.isLeader) || now >= reporting.nextReport {
-      report(at: now, into: &effects)
-    }
+    if isReportDue(at: now) { report(at: now, into: &effects) }
     endUpgradeGrace(at: now)
     if raft.isLeader { lead(at: now, into: &effects) }
     if raft.isLeader, state.isOperable { feedWorkers(at: now, into: &effects) }
@@ -235,6 +238,11 @@ public struct Manager: Sendable {
     if changes.needsPass || changes.hasChanges || changes.isViewNew { effects.append(.changed) }
     changes = Changes()
     checkParts(into: &effects)
+  }
+
+  @inline(never)  // See `anchor`.
+  private func isReportDue(at now: Instant) -> Bool {
+    changes.needsPass || (changes.hasChanges && raft.isLeader) || now >= reporting.nextReport
   }
 
   /// Records when this node was last in contact with the cluster.
