@@ -37,6 +37,12 @@ public struct SortedMap<Key: Comparable & Hashable & Sendable, Value: Hashable &
   @inlinable
   public func has(_ key: Key) -> Bool { index(of: key) != nil }
 
+  /// The keys of the matching entries. Iterating would copy every value, which this does not.
+  @inlinable
+  public func keys(where matches: (Key, Value) -> Bool) -> [Key] {
+    storedKeys.indices.compactMap { matches(storedKeys[$0], storedValues[$0]) ? storedKeys[$0] : nil }
+  }
+
   /// Changes a value in place, if there is one.
   @inlinable
   public mutating func update(_ key: Key, _ body: (inout Value) -> Void) {

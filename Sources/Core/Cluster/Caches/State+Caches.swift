@@ -65,7 +65,7 @@ extension PlanningState {
   public func isCache(_ name: ServiceName) -> Bool { purgers.isCache(name, services[name]) }
 
   /// The services whose tasks are caches.
-  var cacheServices: [ServiceName] { services.filter { [purgers] in purgers.isCache($0, $1) }.map(\.0) }
+  var cacheServices: [ServiceName] { services.keys { [purgers] in purgers.isCache($0, $1) } }
 }
 
 extension State {

@@ -194,8 +194,8 @@ extension State {
       among: isDeployed ? [name.service] : [], of: name.stack, after: former, in: deployment)
     // Below `FeatureLevel.acceptsRollbacks`, only an edit ends the report of an earlier rollback.
     if case .rolledBack? = services[name]?.rollout?.phase { services.update(name) { $0.rollout = nil } }
-    if services.serviceBlockingChallenges == name,
-      let certificate = certificates.declared.first(where: { $0.specification.usesHTTPChallenge })
+    if let certificate = certificates.declared.first(where: { $0.specification.usesHTTPChallenge }),
+      services.serviceBlockingChallenges == name
     {
       return .refused(
         reason: "certificate \(certificate.name) needs HTTP on port 80; publish it as an ordinary port")

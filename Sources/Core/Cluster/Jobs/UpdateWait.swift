@@ -72,6 +72,12 @@ extension Workloads {
 
   private func holdsDependents(_ name: ServiceName) -> Bool { owesCommand(name) || owesAwaitedRun(name) }
 
+  /// The awaited jobs and the services with update commands. No other service holds dependents.
+  private var possibleHolders: [ServiceName] {
+    let commandJobs = services.keys { $1.updatedService != nil }
+    return Set(services.keys { $1.isAwaitedJob } + commandJobs.compactMap(services.updatedService)).sorted()
+  }
+
   /// Whether the other's command or run, as it is deployed now, prepares this service's version.
   private func follows(_ name: ServiceName, _ other: ServiceName) -> Bool {
     guard let service = services[name], let awaited = services[other] else { return depends(name, on: other) }
@@ -117,12 +123,13 @@ extension Workloads {
     guard log.level >= .holdsDependents else { return }
     // Any other service neither waits nor is waited for.
     let changed = Set(services.changes(since: former).map(\.key))
-    let names = services.filter { name, service in
+    let names = services.keys { name, service in
       name.stack == stack && service.updatedService == nil
         && (service.gate != .open || service.isAwaitedJob || changed.contains(name))
-    }.map(\.0)
-    let owing = names.filter(holdsDependents)
-    for name in names {
+    }
+    let owing = possibleHolders.filter { names.contains($0) && holdsDependents($0) }
+    // A service that this entry has not touched can only gain something to wait for.
+    for name in names where !owing.isEmpty || changed.contains(name) || deployed.contains(name.service) {
       guard var service = services[name] else { continue }
       let old = former[name]
       guard
@@ -186,9 +193,8 @@ extension Workloads {
   ///
   /// - Parameter gated: the services before their own commands have opened any gate.
   mutating func recordUpdateWaits(since gated: ServiceMap) {
-    for place in services.values.indices {
-      guard var wait = services.values[place].wait else { continue }
-      let name = services.keys[place]
+    for name in services.keys(where: { $1.wait != nil && !$1.awaitsOnlyDeployment }) {
+      guard var wait = services[name]?.wait else { continue }
       var isMigrated = false
       wait.services.removeAll {
         let other = name.sibling($0)
@@ -227,7 +233,14 @@ extension ServiceName {
 
 extension ServiceState {
   var hasNewImage: Bool {
-    previousRevision.flatMap(template(of:))?.imageKey != specification.template.imageKey
+    guard let former = previousRevision.flatMap(place(of:)) else { return true }
+    return revisions[former].template.imageKey != specification.template.imageKey
+  }
+
+  /// Whether nothing but the end of a deployment can change the service's wait or its rollout's phase.
+  fileprivate var awaitsOnlyDeployment: Bool {
+    guard let wait, wait.deployment != nil, wait.services.isEmpty else { return false }
+    return rollout?.phase ?? .updating == .updating
   }
 
   fileprivate var imageName: String { ImageName(specification.template.image).canonical }

@@ -180,6 +180,7 @@ extension ClusterNetwork {
       guard node.description.runsContainers || node.description.runsBalancer else { continue }
       nodes[name] = freeSubnet.map { AddressPool(subnet: $0) }
     }
+    guard serviceAddresses.keys != names else { return }
     // Both sets are looked up only, never iterated.
     let kept = Set(names)
     serviceAddresses.removeAll { name, _ in !kept.contains(name) }

@@ -89,7 +89,7 @@ extension Certificates {
 
 extension ServiceMap {
   /// The first service with a route. It stands for all of them as the owner of their ports.
-  var routedService: ServiceName? { first { !$0.1.specification.routes.isEmpty }?.0 }
+  var routedService: ServiceName? { keys { !$1.specification.routes.isEmpty }.first }
 
   /// The services whose routes name a secret.
   public func routing(with id: SecretID) -> [ServiceName] {

@@ -139,7 +139,7 @@ public struct ServiceState: Hashable, Sendable {
 
   func keeps(_ revision: UInt64) -> Bool { place(of: revision) != nil }
 
-  private func place(of revision: UInt64) -> Int? {
+  func place(of revision: UInt64) -> Int? {
     revisions.indices.first { revisions[$0].number == revision }
   }
 

@@ -12,7 +12,9 @@ extension ServiceState {
 
   /// Whether the current revision has another template or routed port than this one.
   public func differs(from other: UInt64) -> Bool {
-    template(of: other) != template(of: revision) || specification.routes.changesPorts(of: routes(of: other))
+    guard let former = place(of: other), let current = place(of: revision) else { return true }
+    return revisions[former].template != revisions[current].template
+      || specification.routes.changesPorts(of: revisions[former].routes)
   }
 }
 

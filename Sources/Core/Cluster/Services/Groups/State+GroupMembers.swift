@@ -6,12 +6,16 @@ extension State {
   /// - Parameter first: the deploy's first entry. Docker's client needs one entry for each service.
   mutating func recordDeploy(of stack: String, since first: UInt64) {
     guard featureLevel >= .groupsUpdates else { return }
-    let own = services.filter { $0.0.stack == stack && $0.1.updatedService == nil }
-    let changed = own.filter { $0.1.revision >= first }
+    let names = services.keys
+    let states = services.values
+    let own = names.indices.filter { names[$0].stack == stack && states[$0].updatedService == nil }
+    let changed = own.filter { states[$0].revision >= first }
     guard !changed.isEmpty else { return }
-    let formers = changed.compactMap { name, service -> ServiceRevision? in
-      guard let target = service.rollbackTarget, target == service.previousRevision else { return nil }
-      return ServiceRevision(service: name, number: target)
+    let formers = changed.compactMap { place -> ServiceRevision? in
+      guard let target = states[place].rollbackTarget, target == states[place].previousRevision else {
+        return nil
+      }
+      return ServiceRevision(service: names[place], number: target)
     }
     // A deploy that only repeats or corrects unfinished updates continues the last one.
     let isRetry = formers.count == changed.count && formers.allSatisfy(lastUpdates.contains)
@@ -20,8 +24,8 @@ extension State {
       lastUpdates += formers
     }
     // An update that an earlier deploy has begun counts too, so a fix for one service leaves it with the others.
-    let updates = own.compactMap { name, service in
-      service.revisionBeforeNewImage.map { ServiceRevision(service: name, number: $0) }
+    let updates = own.compactMap { place in
+      states[place].revisionBeforeNewImage.map { ServiceRevision(service: names[place], number: $0) }
     }
     groups.removeAll { $0.stack == stack && !$0.sharesPassword }
     groups += partitionByImage(updates).filter { $0.count > 1 }.map { DeployGroup(stack: stack, members: $0) }

@@ -93,14 +93,14 @@ extension Storage {
   /// - Parameter stack: the stack that the entry has deployed or scaled, if any.
   mutating func recordSearches(beginningFor stack: String?) {
     let searched = localVolumes.values.filter { $0.searchedSince != nil }
-    guard stack != nil || !searched.isEmpty else { return }
+    let own = stack.map { stack in services.keys { $0.stack == stack && $1.hasMounts } } ?? []
+    guard !own.isEmpty || !searched.isEmpty else { return }
     let mounts = MountIndex(services)
     for volume in searched where !needsSearch(volume.name, mounts) {
       localVolumes.update(volume.name) { $0.searchedSince = nil }
     }
-    guard let stack else { return }
-    let own = services.filter { $0.0.stack == stack }.flatMap(\.1.specification.template.mounts)
-    let named = own.filter { $0.kind != .bind && $0.isLocalStorage && !$0.source.contains("{") }
+    let named = own.flatMap { services[$0]?.specification.template.mounts ?? [] }
+      .filter { $0.kind != .bind && $0.isLocalStorage && !$0.source.contains("{") }
     for name in Set(named.map(\.source)).sorted() where needsSearch(name, mounts) {
       var volume = localVolumes[name] ?? LocalVolume(name: name)
       volume.searchedSince = log.index
