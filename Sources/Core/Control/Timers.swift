@@ -64,6 +64,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case fillHeldUp(volume: String)
   /// The next attempt of a fill could begin.
   case fillFailed(volume: String, failures: Int)
+  /// The node of an empty volume's fill cannot work on it, and another node could.
+  case fillUnattended(step: String)
   /// The cluster's backup lacks a change, or has failed, since this run.
   case exportDue(after: Index)
   case exportRuns(Index)

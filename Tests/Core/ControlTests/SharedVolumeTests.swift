@@ -61,6 +61,51 @@ struct SharedVolumeTests {
     #expect(scene.shared?.fill?.attempt?.phase == .copying)
   }
 
+  @Test("an empty volume's fill leaves a lost node at once, whatever has failed before")
+  func lostCreator() throws {
+    var scene = Scene.deployed(.sharing())
+    try scene.endFillStep(.failed)
+    scene.act(after: .seconds(3))
+    #expect(scene.shared?.fill?.attempt?.node == "b")
+    scene.silence("b")
+    scene.pass(.seconds(20))
+    scene.settle()
+    #expect(scene.state.nodes["b"]?.health == .lost && scene.shared?.fill?.attempt?.node == "a")
+  }
+
+  @Test(
+    "an empty volume's fill leaves a node whose disk hangs or whose engine is down", arguments: [true, false])
+  func stuckCreator(hasEngine: Bool) throws {
+    var scene = Scene.deployed(.sharing())
+    let attempt = try #require(scene.shared?.fill?.attempt)
+    if hasEngine {
+      scene.appliedIndexes[attempt.node] = attempt.id - 1
+    } else {
+      scene.engineless = [attempt.node]
+    }
+    scene.act()
+    scene.act(after: .seconds(5))
+    #expect(scene.shared?.fill?.attempt == attempt)
+    scene.act(after: .seconds(20))
+    scene.act()
+    scene.act(after: .seconds(3))
+    #expect(attempt.node == "a" && scene.shared?.fill?.attempt?.node == "b")
+  }
+
+  @Test("after a release the services do not wait out the pause that spares them another stop")
+  func releasedOrigin() throws {
+    var scene = Scene.deployed(.withLocalVolume)
+    let node = scene.task(1).node
+    scene.deploy(.sharing(replicas: 1))
+    try scene.endFillStep()
+    try scene.endFillStep(.failed)
+    scene.accept(.release(.web, from: node))
+    scene.settle()
+    scene.act(after: .seconds(3))
+    let attempt = try #require(scene.shared?.fill?.attempt)
+    #expect(attempt.origin == nil)
+  }
+
   @Test("a deploy without the key gives up a conversion")
   func cancelled() throws {
     var scene = Scene.deployed(.withLocalVolume)

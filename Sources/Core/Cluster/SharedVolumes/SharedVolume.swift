@@ -93,7 +93,7 @@ public enum SharingChange: Hashable, Sendable {
   case delete
   // MARK: Decisions of the leader
   case beginAttempt(node: String)
-  /// Ends a step, named by `Attempt.stepID`.
+  /// Ends a step, named by `Attempt.stepID`. A cancelled step also ends the back-off, so that another node takes over at once.
   case endStep(String, BackupOutcome)
   /// A mount of this generation has found the file system with or without the volume's directory.
   case found(generation: UInt64, isFilled: Bool)

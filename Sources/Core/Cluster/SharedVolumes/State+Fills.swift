@@ -117,6 +117,7 @@ extension State {
       guard let attempt = volume.fill?.attempt, attempt.stepID == id else { return outdated }
       guard outcome.verdict == .succeeded else {
         failAttempt(of: source, outcome.message)
+        if outcome.verdict == .cancelled { sharedVolumes.update(source) { $0.fill?.failures = 0 } }
         return .accepted
       }
       if attempt.phase == .copying { return beginLastPass(of: volume) ? .accepted : outdated }

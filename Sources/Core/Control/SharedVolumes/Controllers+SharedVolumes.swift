@@ -6,6 +6,8 @@ extension Controllers {
   private static let unfilledPatience = Duration.seconds(2)
   /// A new database or a new cluster network needs a few seconds, so only a longer wait is a problem.
   private static let fillPatience = Duration.seconds(60)
+  /// A node that has not taken up an empty volume's fill within this time leaves it to another.
+  private static let takeUpPatience = Duration.seconds(20)
   private static let fillRetries = RetryPolicy<Duration>(first: .seconds(2), limit: .seconds(300))
   /// The retries of a fill whose every attempt stops a site.
   private static let stoppingFillRetries = RetryPolicy<Duration>(first: .seconds(60), limit: .seconds(3_600))
@@ -80,7 +82,8 @@ extension Controllers {
     }
     if fill.failures > 0 {
       var delay = Self.fillRetries.delay(afterFailures: fill.failures)
-      if fill.stopsInVain > 0 {
+      // After a release the services wait for the fill, so no attempt stops them.
+      if fill.stopsInVain > 0, state.originNode(of: volume) != nil {
         delay = max(delay, Self.stoppingFillRetries.delay(afterFailures: fill.stopsInVain))
       }
       let condition = Condition.fillFailed(volume: volume.source, failures: fill.failures)
@@ -92,14 +95,19 @@ extension Controllers {
   /// The node with the local data. A volume without any is created on a node of its services, another after each failure.
   private func fillingNode(for volume: SharedVolume, after failures: Int, _ input: ControllerInput) -> String?
   {
+    if let origin = input.state.originNode(of: volume) { return origin }
+    let candidates = nodes(thatCanCreate: volume, input)
+    return candidates.isEmpty ? nil : candidates[failures % candidates.count]
+  }
+
+  private func nodes(thatCanCreate volume: SharedVolume, _ input: ControllerInput) -> [String] {
     let state = input.state
-    if let origin = state.originNode(of: volume) { return origin }
     let users = state.services.users(of: [volume.source])
-    let candidates = state.nodes.values.filter { node in
-      node.takesTasks && !input.isAbsent(node.name, settings)
+    let able = state.nodes.values.filter { node in
+      node.takesTasks && !input.isAbsent(node.name, settings) && !input.reportsEngineFailure(node.name)
         && users.contains { state.services.fits($0, on: node) }
     }
-    return candidates.isEmpty ? nil : candidates[failures % candidates.count].name
+    return able.map(\.name)
   }
 
   private func obstacle(toFilling volume: SharedVolume, on node: String?, _ input: ControllerInput) -> String?
@@ -134,7 +142,8 @@ extension Controllers {
     guard let outcome = outcome(of: attempt.stepID, on: node, input) else {
       let problems = input.report(of: node, within: settings.nodeHeardWithin)?.problems ?? []
       let failure = problems.first { $0.code == .mountFailed && $0.subject == volume.source }
-      return failure.map { BackupOutcome(.failed, "on node \(node): \($0.message)") }
+      if let failure { return BackupOutcome(.failed, "on node \(node): \(failure.message)") }
+      return handover(of: attempt, for: volume, input, &pass)
     }
     guard outcome.verdict == .succeeded else {
       return BackupOutcome(.failed, "on node \(node): \(outcome.message)")
@@ -143,5 +152,27 @@ extension Controllers {
     // The stop is next. It waits for jobs, and must not begin while it could not end.
     let isSteady = mount(of: volume, on: node, input)?.answers ?? false
     return isSteady && input.state.obstacle(toLastPassOf: volume) == nil ? outcome : nil
+  }
+
+  /// Ends an attempt without local files in favour of another node; nil while its node keeps it. The services have no task
+  /// until the fill has ended, so the fill leaves a failed node as a task would.
+  private mutating func handover(
+    of attempt: SharedVolume.Attempt, for volume: SharedVolume, _ input: ControllerInput,
+    _ pass: inout ControllerPass
+  ) -> BackupOutcome? {
+    let node = attempt.node
+    guard attempt.origin == nil, nodes(thatCanCreate: volume, input).contains(where: { $0 != node }) else {
+      return nil
+    }
+    guard input.state.nodes[node]?.health == .ready else {
+      return BackupOutcome(.cancelled, "node \(node) was lost meanwhile")
+    }
+    // A manager whose disk hangs still reports, but it may never learn of the attempt.
+    let isUnaware = input.reports[node]?.appliedIndex ?? 0 < attempt.id
+    let patience = max(Self.takeUpPatience, settings.nodeLostAfter)
+    guard isUnaware || input.reportsEngineFailure(node),
+      timers.hasHeld(.fillUnattended(step: attempt.stepID), for: patience, &pass)
+    else { return nil }
+    return BackupOutcome(.failed, "node \(node) does not follow the log or has no container engine")
   }
 }
