@@ -22,7 +22,7 @@ public enum Excuse: String, CaseIterable, Sendable {
   case addressInUse, dampedIngress, rateLimit, routedByProvider, routedNodeFailed
   // Intended waits
   case retainedOrphan, avoidedNode, delayedTransfer, strandedUpdate, fillRetry, replacementPause, portWait
-  case backupRetry
+  case backupRetry, orderRetry
   // The models
   case lateStart, shortCertificate
 
@@ -342,6 +342,11 @@ public enum Excuse: String, CaseIterable, Sendable {
         scope: [.convergence],
         reason: "A fill waits for its database's first backup, which failed before the faults ended.",
         end: "The backup's next attempt is due.", manual: "backups.md#failures")
+    case .orderRetry:
+      Terms(
+        scope: [.convergence],
+        reason: "Faults have interrupted a host's first orders, which the issuer may have counted.",
+        end: "The next order is due.", manual: "certificates.md#failures")
     case .delayedTransfer:
       Terms(
         scope: [.convergence],

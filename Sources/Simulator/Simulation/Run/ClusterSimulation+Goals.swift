@@ -27,8 +27,8 @@ extension ClusterSimulation {
   private static let longestReplacementPause = Duration.seconds(160)
 
   /// Whether an intended wait holds the cluster up, and has not exceeded its length: a provider's rate limit, the
-  /// retention of an orphan, the avoidance of a node, the delay after a failed fill or backup, the pause between
-  /// replacements of a cache, or a new version's wait for a port that it has given up.
+  /// retention of an orphan, the avoidance of a node, the delay after a failed fill, backup or order, the pause
+  /// between replacements of a cache, or a new version's wait for a port that it has given up.
   ///
   /// - Parameter lastEntry: the end of the log when the faults and the operator's requests had ended.
   mutating func waitsByDesign(for goals: [Scenario.Goal], since start: Instant, lastEntry: Index) -> Bool {
@@ -45,13 +45,15 @@ extension ClusterSimulation {
       && reportedProblems.contains { $0.code == .cacheBehind }
     let lacksBackup =
       fillAwaitsRetry(ofBackupBegunBy: lastEntry) && goals.allSatisfy { $0 == .desiredIsActual || meets($0) }
+    let lacksCertificate =
+      hostAwaitsRetry(ofOrderEndedBy: lastEntry) && goals.allSatisfy { $0 == .desiredIsActual || meets($0) }
     return isExcused(
       .convergence,
       by: [
         .rateLimit: now - start < rateLimitWait && isRateLimited, .retainedOrphan: isRetained,
         .avoidedNode: isAvoided, .fillRetry: now - start < .seconds(300) && awaitsFillRetry,
         .replacementPause: isPaced, .portWait: now - start < .seconds(300) && awaitsAbandonedPort,
-        .backupRetry: lacksBackup,
+        .backupRetry: lacksBackup, .orderRetry: lacksCertificate,
       ])
   }
 

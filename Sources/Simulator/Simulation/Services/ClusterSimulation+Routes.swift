@@ -1,5 +1,6 @@
 import Cluster
 import Manager
+import Raft
 import Timing
 
 // MARK: Routes by host name
@@ -73,6 +74,26 @@ extension ClusterSimulation {
             .lostRecords: issuer?.routeCertificates.mayReturn(old.name, from: old.serial, to: new) ?? false
           ])
       }
+    }
+  }
+
+  /// The delays after failed orders, according to `certificates.md`.
+  private static let orderRetries = RetryPolicy<Duration>(
+    first: .seconds(30), limit: .seconds(14_400), factor: 4)
+
+  /// Whether a host lacks its first certificate after several interrupted orders, and the next order is not due yet.
+  ///
+  /// An order that ended after `lastEntry` had no reason to fail, and an arrival has to follow a failed validation. So
+  /// their delays do not count.
+  func hostAwaitsRetry(ofOrderEndedBy lastEntry: Index) -> Bool {
+    guard hasRoutes, let leader, let state = newestState else { return false }
+    return Self.routedHosts.contains { host in
+      guard let certificate = state.certificates["example/\(host)"], certificate.issued == nil,
+        certificate.order == nil, certificate.failures > 1, certificate.failedDomains.isEmpty,
+        certificate.resultIndex <= lastEntry
+      else { return false }
+      let delay = Self.orderRetries.delay(afterFailures: certificate.failures)
+      return abs(wallMilliseconds(of: leader) - certificate.orderedMilliseconds) < delay.milliseconds
     }
   }
 
