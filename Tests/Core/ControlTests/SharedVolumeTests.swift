@@ -125,6 +125,22 @@ struct SharedVolumeTests {
     #expect(scene.shared?.fill?.attempt?.phase == .copying && scene.places.count == 1)
   }
 
+  @Test("a move that waits for its services admits only a fill that they wait for", arguments: [false, true])
+  func besideMove(hasServed: Bool) throws {
+    var scene = Scene.deployed(hasServed ? .withLocalVolume : .sharing(replicas: 1), filled: ["b"])
+    if hasServed { scene.deploy(.sharing(replicas: 1)) }
+    try scene.endFillStep(.failed)
+    let fill = Intent.volume(.shared(source: "shop_data", .beginAttempt(node: "a")))
+    scene.accept(.volume(.move(.web, to: "a")))
+    for _ in 1...4 {
+      #expect(scene.state.obstacle(to: fill, isScheduled: true) != nil)
+      let step = try #require(scene.state.volumeMoves[.web]?.stepID)
+      scene.accept(.volume(.endStep(step, BackupOutcome(.succeeded, ""))))
+    }
+    #expect(scene.state.volumeMoves[.web]?.phase == .starting)
+    #expect((scene.state.obstacle(to: fill, isScheduled: true) != nil) == hasServed)
+  }
+
   @Test("other stacks and earlier revisions get the shared files too")
   func everyMount() throws {
     var scene = Scene.deployed(.withLocalVolume)
@@ -304,6 +320,16 @@ struct SharedVolumeTests {
     var scene = Scene.deployed(local)
     #expect(Self.cause(scene.apply(.deploy(.sharing()))) == .losesBackup)
     #expect(scene.apply(.deploy(.sharing { $0.databases[0].backup = backup })) == .accepted)
+    #expect(Self.cause(scene.apply(.deploy(.sharing()))) == .losesBackup, "the fill has not ended")
+  }
+
+  @Test("a volume that is being shared gets no backups that its database could not take over")
+  func laterBackups() throws {
+    var scene = Scene.deployed(.withLocalVolume)
+    scene.deploy(.sharing(replicas: 1))
+    var stack = Stack.sharing(replicas: 1)
+    stack.volumes = try Self.backedUp(sharing: false).volumes
+    #expect(Self.cause(scene.apply(.deploy(stack))) == .losesBackup)
   }
 
   @Test(

@@ -11,6 +11,8 @@ private struct Applicant {
   var nodes: [String] = []
   /// A restore in place that names its node is the way out of one whose data does not start.
   var replacesStuckRestore = false
+  /// The services of the volume start no task until this fill has ended.
+  var isAwaitedFill = false
 
   /// Whether the applicant begins although `other` claims one of its resources. It then ends the other, or
   /// runs beside it.
@@ -26,7 +28,9 @@ private struct Applicant {
       !isScheduled && !other.isIrreversible
       && [.databaseRestore, .databaseCopy, .jointRestore].contains(other.kind)
     switch kind {
-    case .databaseUpgrade, .volumeSharing: return false
+    case .databaseUpgrade: return false
+    // A move that has installed its data waits for its services, so it must not hold up the fill that they wait for.
+    case .volumeSharing: return isAwaitedFill && other.kind == .volumeMove && other.isIrreversible
     // A fill's first pass only reads the volume, and has no time limit.
     case .volumeBackup where other.kind == .volumeSharing: return !other.stopsServices
     case .volumeBackup, .volumeDrill: return onlyAwaitsServices && !isScheduled
@@ -95,7 +99,9 @@ extension State {
       return Applicant(
         kind: .volumeMove, resources: pins.storageNames(of: group, on: nil).map { .volume($0) })
     case .volume(.shared(let source, .beginAttempt)):
-      return Applicant(kind: .volumeSharing, resources: [.volume(source)])
+      return sharedVolumes[source].map {
+        Applicant(kind: .volumeSharing, resources: [.volume(source)], isAwaitedFill: !hasLiveOrigin($0))
+      }
     case .volume(.accept(let source, _)): return Applicant(resources: [.volume(source)])
     // The remedies of last resort, and the steps and cancellations of operations.
     case .takeOver, .release, .forget, .recovery, .database, .backup, .volume, .rollout, .assign, .done,

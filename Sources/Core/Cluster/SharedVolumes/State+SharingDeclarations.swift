@@ -67,9 +67,8 @@ extension State {
     guard neighbours.count < SharedVolumeSpecification.maximumPerDatabase else {
       return refuse(.tooMany, new.database)
     }
-    if let local = volumes.backedUp(source: new.source) {
-      if local.awaitsRestore, !sharedVolumes.has(new.source) { return refuse(.awaitsRestore) }
-      if database.backup == nil { return refuse(.losesBackup, new.database) }
+    if let local = volumes.backedUp(source: new.source), local.awaitsRestore, !sharedVolumes.has(new.source) {
+      return refuse(.awaitsRestore)
     }
     return foreignUser(of: new.source, besides: stack).map { refuse(.foreignDriver, "\($0)") }
   }
@@ -89,8 +88,12 @@ extension State {
     }
     guard volume.stack == stack.name else { return nil }
     let name = volume.specification.database
-    guard database(named: name, in: stack)?.service != nil else {
+    guard let database = database(named: name, in: stack), database.service != nil else {
       return SharingRefusal(.databaseWithoutService, volume: source, subject: name)
+    }
+    // The fill of a volume with backups waits for a backup of the database, and then ends the volume's own.
+    if twins.contains(where: keepsBackups), database.backup == nil {
+      return SharingRefusal(.losesBackup, volume: source, subject: name)
     }
     guard !(stack.sharedVolumes ?? []).contains(where: { $0.source == source }) else { return nil }
     let own = stack.services.filter { $0.template.mounts(anyOf: [source]) }
