@@ -345,8 +345,9 @@ public enum Excuse: String, CaseIterable, Sendable {
     case .orderRetry:
       Terms(
         scope: [.convergence],
-        reason: "Faults have interrupted a host's first orders, which the issuer may have counted.",
-        end: "The next order is due.", manual: "certificates.md#failures")
+        reason: "A host has no certificate yet, two or more of its orders failed before the faults ended, "
+          + "and no domain is recorded as failing validation.",
+        end: "The next order is due, or after 5 minutes.", manual: "certificates.md#failures")
     case .delayedTransfer:
       Terms(
         scope: [.convergence],

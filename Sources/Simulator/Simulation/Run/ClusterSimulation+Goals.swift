@@ -53,7 +53,7 @@ extension ClusterSimulation {
         .rateLimit: now - start < rateLimitWait && isRateLimited, .retainedOrphan: isRetained,
         .avoidedNode: isAvoided, .fillRetry: now - start < .seconds(300) && awaitsFillRetry,
         .replacementPause: isPaced, .portWait: now - start < .seconds(300) && awaitsAbandonedPort,
-        .backupRetry: lacksBackup, .orderRetry: lacksCertificate,
+        .backupRetry: lacksBackup, .orderRetry: now - start < .seconds(300) && lacksCertificate,
       ])
   }
 

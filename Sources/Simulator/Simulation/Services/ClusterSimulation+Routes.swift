@@ -81,7 +81,7 @@ extension ClusterSimulation {
   private static let orderRetries = RetryPolicy<Duration>(
     first: .seconds(30), limit: .seconds(14_400), factor: 4)
 
-  /// Whether a host lacks its first certificate after several interrupted orders, and the next order is not due yet.
+  /// Whether a host lacks its first certificate after two or more failed orders, and the next order is not due yet.
   ///
   /// An order that ended after `lastEntry` had no reason to fail, and an arrival has to follow a failed validation. So
   /// their delays do not count.
