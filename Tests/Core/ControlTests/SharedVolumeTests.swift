@@ -141,6 +141,25 @@ struct SharedVolumeTests {
     #expect((scene.state.obstacle(to: fill, isScheduled: true) != nil) == hasServed)
   }
 
+  @Test("a move and its drain succeed when a fill shares the moved volume")
+  func filledDuringDrain() throws {
+    var scene = Scene.deployed(.sharing(replicas: 1), filled: ["b"])
+    try scene.endFillStep(.failed)
+    scene.accept(.volume(.beginBatch(.evacuate(node: "b"))))
+    for _ in 1...4 {
+      let step = try #require(scene.state.volumeMoves[.web]?.stepID)
+      scene.accept(.volume(.endStep(step, BackupOutcome(.succeeded, ""))))
+    }
+    scene.accept(.volume(.shared(source: "shop_data", .beginAttempt(node: "a"))))
+    #expect(scene.state.volumeMoves[.web]?.phase == .starting)
+    if scene.shared?.fill?.attempt?.phase == .copying { try scene.endFillStep() }
+    try scene.endFillStep()
+    #expect(scene.mountsAreShared() == [true] && scene.state.pins.pinnedNode(of: .web) == nil)
+    #expect(scene.state.volumeMoves[.web]?.outcome?.verdict == .succeeded)
+    #expect(scene.state.batches.last?.outcome?.verdict == .succeeded)
+    #expect(scene.state.nodes["b"]?.availability == .drained)
+  }
+
   @Test("other stacks and earlier revisions get the shared files too")
   func everyMount() throws {
     var scene = Scene.deployed(.withLocalVolume)

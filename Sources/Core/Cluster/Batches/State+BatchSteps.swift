@@ -29,8 +29,7 @@ extension State {
       switch batch.goal {
       case .recover(let stacks): stacks.compactMap { nextRestore(ofStack: $0, in: batch) }.first ?? .finish
       case .restore(let names, let request): nextRestore(of: names, request, in: batch)
-      case .gather(let service, let node):
-        pins.pinningNodes(of: service) == [node] ? .finish : moveStep(of: service, to: node)
+      case .gather(let service, let node): nextMove(of: service, to: node, in: batch)
       case .evacuate(let node): nextMove(off: node)
       }
     guard case .begin(let intent, let subject, _) = next else { return next }
@@ -145,6 +144,14 @@ extension State {
   }
 
   // MARK: Moves
+
+  private func nextMove(of service: ServiceName, to node: String, in batch: DataBatch) -> DataBatch.Next {
+    let pinned = pins.pinningNodes(of: service)
+    // A fill may have shared the volumes that the batch has moved.
+    let sharedSources = services[service]?.specification.template.sharedSources ?? []
+    let isFreed = pinned.isEmpty && !batch.finished.isEmpty && !sharedSources.isEmpty
+    return pinned == [node] || isFreed ? .finish : moveStep(of: service, to: node)
+  }
 
   private func nextMove(off node: String) -> DataBatch.Next {
     guard nodes.has(node) else { return .fail("there is no node \(node.prefix(63))") }

@@ -131,10 +131,19 @@ extension Storage {
     }
   }
 
+  /// Whether a fill has shared every volume that the move took along for the service. The service then no longer
+  /// depends on the move, and may run on any node.
+  public func sharesMovedVolumes(_ name: ServiceName, of move: VolumeMove) -> Bool {
+    let sources = move.storage.map(\.source)
+    let moved = services[name]?.liveTemplates.flatMap(\.mounts).filter { sources.contains($0.source) } ?? []
+    return !moved.isEmpty && moved.allSatisfy(\.isShared)
+  }
+
   /// Ends the moves whose services or nodes are no longer what they were, and forgets those of removed services.
   mutating func checkMoves(isRecovery: Bool) {
     for (name, move) in volumeMoves
     where move.phase == .starting && !pins.pinningNodes(of: name).contains(move.to) {
+      guard !sharesMovedVolumes(name, of: move) else { continue }
       endMove(of: name, BackupOutcome(.failed, "its services have left that node meanwhile"))
     }
     for (name, move) in volumeMoves where move.isTransferring {

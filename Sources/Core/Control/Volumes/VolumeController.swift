@@ -177,6 +177,7 @@ extension Controllers {
     let state = input.state
     var isServing = true
     for name in move.services where !state.storage.awaitsOperator(name) {
+      guard !state.storage.sharesMovedVolumes(name, of: move) else { continue }
       guard let service = state.services[name]?.admitted, state.desiredTasks(of: service) > 0 else {
         continue
       }

@@ -107,6 +107,7 @@ extension ClusterSimulation {
     let absent = move.services.first {
       state.services.has($0) && !state.isJob($0) && !isStoppedOnPurpose($0, in: state)
         && state.pins.volumeSplit(of: $0) == nil && !served.contains($0)
+        && !state.storage.sharesMovedVolumes($0, of: move)
     }
     return absent.map { "\($0) has not been healthy on \(move.to)" }
   }
@@ -120,7 +121,10 @@ extension ClusterSimulation {
     case .restore(let names, _):
       return names.first { state.volumes[$0]?.awaitsRestore == true }.map { "\($0) awaits a restore" }
     case .gather(let service, let node):
-      return state.pins.volumeSplit(of: service) == nil && state.pins.pinnedNode(of: service) == node
+      let pinned = state.pins.pinnedNode(of: service)
+      let sharedSources = state.services[service]?.specification.template.sharedSources ?? []
+      if pinned == nil, !sharedSources.isEmpty { return nil }
+      return state.pins.volumeSplit(of: service) == nil && pinned == node
         ? nil : "not all its data is on \(node)"
     case .evacuate(let node):
       guard state.nodes[node]?.availability == .drained else { return "\(node) is not drained" }
