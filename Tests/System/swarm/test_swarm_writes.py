@@ -159,8 +159,12 @@ def test_service_commands():
 
     for docker in old, new:
         wait_until("the logs have both nodes' running and ended tasks", lambda d=docker: senders(d) == list("aabb"), 30)
-    followed = new.attempt("service", "logs", "--follow", "solo", seconds=3)
-    check(followed.returncode == 124 and followed.stdout.count("hello") == 4, "--follow stays open")
+    follow = new.command("service", "logs", "--follow", "solo", seconds=60)
+    with subprocess.Popen(follow, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as follower:
+        check(all("hello" in follower.stdout.readline() for _ in range(4)), "--follow shows the earlier lines")
+        lab.tercet("exec", "docker-services_solo", "sh", "-c", "echo later >/proc/1/fd/1")
+        check("later" in follower.stdout.readline(), "--follow stays open, and repeats no line")
+        follower.terminate()
 
     create(new, "once", "--mode", "replicated-job", command="echo ran")
     check("Complete" in new("service", "ps", "once"), "the client has waited for the job")

@@ -47,7 +47,7 @@ class Client:
     manager: str = "a"
     user: str = "root"
 
-    def attempt(self, *arguments, variables=None, seconds=300):
+    def command(self, *arguments, variables=None, seconds=300):
         settings = {
             "DOCKER_HOST": f"ssh://{self.user}@{lab.address(self.manager)}",
             "DOCKER_CONFIG": WORK / "docker",
@@ -55,7 +55,10 @@ class Client:
             **(variables or {}),
         }
         command = [lab.SCRIPT, "exec", "c", "env", *(f"{name}={value}" for name, value in settings.items())]
-        command += ["timeout", str(seconds), PROGRAMS[self.version], *map(str, arguments)]
+        return [*command, "timeout", str(seconds), PROGRAMS[self.version], *map(str, arguments)]
+
+    def attempt(self, *arguments, **options):
+        command = self.command(*arguments, **options)
         return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
 
     def __call__(self, *arguments, **options):
