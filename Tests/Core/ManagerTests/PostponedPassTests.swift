@@ -6,10 +6,13 @@ import Testing
 
 @Suite("The edits of `docker stack deploy`")
 struct PostponedPassTests {
-  private var subject = Subject.leading()
+  private var subject: Subject
   private var token: UInt64 = 0
 
   init() {
+    var node = Subject.described("a")
+    node.runsContainers = true
+    subject = Subject(managers: 1, node: node)
     subject.step(.observed(.containers([])))
     subject.pass(.seconds(5))
   }
