@@ -171,7 +171,12 @@ def test_failed_mount_is_restarted(signal):
     stored = logged(zone, container, "stored")
     process, began = mount_process(zone), time.monotonic()
     lab.run("exec", zone, "kill", f"-{signal}", process)
-    within(90, "the task is replaced", lambda: writers(zone) and container not in writers(zone), interval=0.2)
+
+    def is_replaced():
+        running = writers(zone)
+        return running and container not in running
+
+    within(90, "the task is replaced", is_replaced, interval=0.2)
     wait_for_write(zone, writers(zone)[0])
     say(f"the zone writes again after {time.monotonic() - began:.1f} s")
     check(mount_process(zone) != process, "the mount has a new process")
