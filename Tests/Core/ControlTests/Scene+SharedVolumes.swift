@@ -46,15 +46,20 @@ extension Scene {
     settleWithStores()
   }
 
-  /// Lets the node report the end of the fill's present step.
+  /// Ends the fill's present step, and settles.
   mutating func endFillStep(_ verdict: BackupOutcome.Verdict = .succeeded) throws {
+    try reportFillStep(verdict)
+    settle()
+    sharedMounts = SortedMap()
+  }
+
+  /// Lets the node report the end of the fill's present step.
+  mutating func reportFillStep(_ verdict: BackupOutcome.Verdict = .succeeded) throws {
     let attempt = try #require(shared?.fill?.attempt)
     var step = VolumeStepReport(id: attempt.stepID)
     step.outcome = BackupOutcome(verdict, verdict == .succeeded ? "" : "the disk is full")
     volumeSteps = [step]
     reportMount(.unfilled, on: attempt.node)
-    settle()
-    sharedMounts = SortedMap()
   }
 
   mutating func reportMount(_ condition: MountObservation.Condition, on node: String) {

@@ -141,11 +141,13 @@ struct SharedVolumeTests {
     #expect((scene.state.obstacle(to: fill, isScheduled: true) != nil) == hasServed)
   }
 
-  @Test("a move and its drain succeed when a fill shares the moved volume")
-  func filledDuringDrain() throws {
+  @Test(
+    "when a fill shares a moved volume, the move and its batch succeed once the service serves",
+    arguments: [DataBatch.Goal.evacuate(node: "b"), .gather(.web, on: "a")])
+  func filledDuringMove(goal: DataBatch.Goal) throws {
     var scene = Scene.deployed(.sharing(replicas: 1), filled: ["b"])
     try scene.endFillStep(.failed)
-    scene.accept(.volume(.beginBatch(.evacuate(node: "b"))))
+    scene.accept(.volume(.beginBatch(goal)))
     for _ in 1...4 {
       let step = try #require(scene.state.volumeMoves[.web]?.stepID)
       scene.accept(.volume(.endStep(step, BackupOutcome(.succeeded, ""))))
@@ -153,11 +155,14 @@ struct SharedVolumeTests {
     scene.accept(.volume(.shared(source: "shop_data", .beginAttempt(node: "a"))))
     #expect(scene.state.volumeMoves[.web]?.phase == .starting)
     if scene.shared?.fill?.attempt?.phase == .copying { try scene.endFillStep() }
-    try scene.endFillStep()
+    try scene.reportFillStep()
+    for _ in 1...3 { scene.act() }
     #expect(scene.mountsAreShared() == [true] && scene.state.pins.pinnedNode(of: .web) == nil)
+    #expect(scene.state.volumeMoves[.web]?.phase == .starting && scene.state.batches.last?.outcome == nil)
+    scene.settle()
     #expect(scene.state.volumeMoves[.web]?.outcome?.verdict == .succeeded)
     #expect(scene.state.batches.last?.outcome?.verdict == .succeeded)
-    #expect(scene.state.nodes["b"]?.availability == .drained)
+    #expect((scene.state.nodes["b"]?.availability == .drained) == (goal == .evacuate(node: "b")))
   }
 
   @Test("other stacks and earlier revisions get the shared files too")

@@ -131,8 +131,8 @@ extension Storage {
     }
   }
 
-  /// Whether a fill has shared every volume that the move took along for the service. The service then no longer
-  /// depends on the move, and may run on any node.
+  /// Whether a fill has shared every volume that the move took along for the service. The service may then run
+  /// on any node.
   public func sharesMovedVolumes(_ name: ServiceName, of move: VolumeMove) -> Bool {
     let sources = move.storage.map(\.source)
     let moved = services[name]?.liveTemplates.flatMap(\.mounts).filter { sources.contains($0.source) } ?? []

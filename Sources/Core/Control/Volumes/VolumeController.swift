@@ -177,22 +177,19 @@ extension Controllers {
     let state = input.state
     var isServing = true
     for name in move.services where !state.storage.awaitsOperator(name) {
-      guard !state.storage.sharesMovedVolumes(name, of: move) else { continue }
       guard let service = state.services[name]?.admitted, state.desiredTasks(of: service) > 0 else {
         continue
       }
       let tasks = input.index.tasks(of: name)
       let serves = tasks.contains {
-        input.phase(of: $0) == .serving || input.standing(of: $0, in: service) == .finished
+        (input.phase(of: $0) == .serving || input.standing(of: $0, in: service) == .finished)
+          && input.silence(of: $0.node) < settings.nodeHeardWithin
       }
-      if serves, input.silence(of: move.to) < settings.nodeHeardWithin { continue }
+      if serves { continue }
       isServing = false
+      let isPinned = !state.storage.sharesMovedVolumes(name, of: move)
       var cause: FailureText? = isLate ? "it was not ready in time" : nil
-      if !state.services.fits(name, on: state.nodes[move.to]) { cause = "its constraints exclude that node" }
-      let isLeft = tasks.allSatisfy { input.standing(of: $0, in: service).isFailed }
-      if isLeft, state.nodes[move.to]?.availability == .drained, state.returnNodes(of: name).isEmpty {
-        cause = "that node is drained"
-      }
+      if isPinned, let reason = exclusion(of: name, service, from: move.to, input) { cause = reason }
       // One failure may be an accident.
       let lastAttempt = service.specification.restart.maximumAttempts == 1 ? 1 : 2
       switch tasks.last.map({ (input.standing(of: $0, in: service), $0.attempt) }) {
@@ -200,10 +197,23 @@ extension Controllers {
       default: break
       }
       guard let cause else { continue }
+      guard isPinned else { return BackupOutcome(.failed, "\(name) does not serve: \(cause)") }
       return BackupOutcome(
         .failed, "\(name) does not serve there (`tercet move \(name) \(move.from)` takes it back): \(cause)")
     }
     return isServing ? BackupOutcome(.succeeded, "") : nil
+  }
+
+  /// Why a service will get no task on the node that it is pinned to; nil if it may get one.
+  private func exclusion(
+    of name: ServiceName, _ service: ServiceState, from node: String, _ input: ControllerInput
+  ) -> FailureText? {
+    let state = input.state
+    let isLeft = input.index.tasks(of: name).allSatisfy { input.standing(of: $0, in: service).isFailed }
+    if isLeft, state.nodes[node]?.availability == .drained, state.returnNodes(of: name).isEmpty {
+      return "that node is drained"
+    }
+    return state.services.fits(name, on: state.nodes[node]) ? nil : "its constraints exclude that node"
   }
 
   /// Why the services could not start on their new node; nil if they could.
