@@ -102,14 +102,15 @@ extension ClusterSimulation {
 
   private func lack(after move: VolumeMove, in state: State) -> String? {
     let served = operations.launched.filter {
-      $0.node == move.to && $0.id.placedAt > move.id && operations.healthy.contains($0.id)
+      $0.id.placedAt > move.id && operations.healthy.contains($0.id)
+        && ($0.node == move.to || state.storage.sharesMovedVolumes($0.service, of: move))
     }.map(\.service)
-    let absent = move.services.first {
-      state.services.has($0) && !state.isJob($0) && !isStoppedOnPurpose($0, in: state)
-        && state.pins.volumeSplit(of: $0) == nil && !served.contains($0)
-        && !state.storage.sharesMovedVolumes($0, of: move)
+    let absent = move.services.first { name in
+      guard let service = state.services[name], state.desiredTasks(of: service) > 0 else { return false }
+      return !isStoppedOnPurpose(name, in: state) && state.pins.volumeSplit(of: name) == nil
+        && !served.contains(name)
     }
-    return absent.map { "\($0) has not been healthy on \(move.to)" }
+    return absent.map { "\($0) has not been healthy with its moved volumes" }
   }
 
   /// The steps of a batch are operations too, and are checked as such.
