@@ -1,3 +1,5 @@
+import WireFormat
+
 /// The services with their revisions and tasks. Jobs and update commands are services too.
 public struct Workloads {
   var services: ServiceMap
@@ -32,8 +34,11 @@ public struct Workloads {
       state.recordRoutes()
       if log.level >= .acceptsRollbacks { state.rollout?.acceptRollback() }
     }
-    // An unchanged service keeps its storage, and so compares with earlier states in constant time.
-    if state != former { services[name] = state }
+    // An unchanged service keeps its storage, and so compares with earlier states in constant time. Only the
+    // encodings tell two Unicode spellings of a text apart, and a replay must store the later one.
+    if state != former || state.specification.encoded() != former?.specification.encoded() {
+      services[name] = state
+    }
   }
 
   mutating func removeService(_ name: ServiceName) { removeServices([name]) }

@@ -54,6 +54,21 @@ struct StateImageTests {
     #expect(replica.apply(.deploy(Self.build("x"))).isRefused)
   }
 
+  @Test(
+    "a restart uses the Unicode spelling of the last pinned deploy",
+    arguments: [FeatureLevel.minimum, .current])
+  mutating func spelling(level: FeatureLevel) {
+    replica.accept(.raise(level))
+    for word in ["cafe\u{301}", "caf\u{e9}"] {
+      var stack = Self.build("1")
+      stack.services[0].template.environment = [Setting("WORD", word)]
+      replica.apply(.deploy(stack))
+    }
+    replica.accept(.restart(shopWeb))
+    let word = web.template(of: web.revision)?.environment["WORD"] ?? ""
+    #expect(Array(word.utf8) == Array("caf\u{e9}".utf8))
+  }
+
   @Test("an adopted pin starts no rollout, unless the revision has changed meanwhile")
   mutating func adoption() {
     replica.accept(.deploy(Self.build(nil)))
