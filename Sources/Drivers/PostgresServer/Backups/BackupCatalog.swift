@@ -19,6 +19,13 @@ package struct BackupCatalog: Hashable, Sendable {
     /// By label. Only `PostgresServer.catalog` reads them; `reachError` says why it could not.
     package var reaches: [String: ArchiveListing.Reach] = [:]
     package var reachError: String?
+
+    /// The first later backup that needs none of the WAL at which a replay from a backup has broken off.
+    ///
+    /// - Parameter position: that of the last WAL record that was replayed.
+    package func firstBackup(after backup: Backup, beyond position: LSN) -> Backup? {
+      backups.first { $0.ended > backup.ended && $0.start > position }
+    }
   }
 
   package struct Backup: Hashable, Sendable {

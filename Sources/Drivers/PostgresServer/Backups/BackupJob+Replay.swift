@@ -83,7 +83,8 @@ extension BackupJob {
     if let shortfall = whole.shortfall {
       // A replay that stops at a gap never gets to the archive's last files.
       let gap = try gap(after: backup, of: stanza, on: scratch.session.connect(to: whole.server))
-      let text = missedTarget(": \(gap ?? shortfall); \(whole.remedy)", after: backup, of: stanza)
+      let text = missedTarget(
+        ": \(gap ?? shortfall); \(whole.remedy)", in: scratch, after: backup, of: stanza)
       throw BackupError(text, .damaged)
     }
     guard mayEndEarly else { throw failure }
@@ -280,12 +281,15 @@ extension BackupJob {
     return server
   }
 
-  /// The message for a time that the WAL does not reach. It names the next time that a later backup restores.
+  /// The message for a time that the WAL does not reach. It names the first time after the gap that a backup restores.
   private func missedTarget(
-    _ detail: FailureText, after backup: BackupCatalog.Backup, of stanza: BackupCatalog.Stanza?
+    _ detail: FailureText, in scratch: ScratchServer, after backup: BackupCatalog.Backup,
+    of stanza: BackupCatalog.Stanza?
   ) -> FailureText {
     let text: FailureText = "the archived WAL ends before that time\(detail)"
-    guard let later = stanza?.backups.first(where: { $0.ended > backup.ended }) else { return text }
+    guard let later = stanza?.firstBackup(after: backup, beyond: scratch.lastReplayed ?? backup.start) else {
+      return text
+    }
     return "\(text); it can be restored again from \(utcText(milliseconds: (later.ended + 1) * 1_000))"
   }
 
@@ -299,7 +303,7 @@ extension BackupJob {
     }
     guard !scratch.hasMissedTarget else {
       let detail: FailureText? = scratch.lastCommit.map { "; its last commit is at \($0)" }
-      return BackupError(missedTarget(detail ?? "", after: backup, of: stanza))
+      return BackupError(missedTarget(detail ?? "", in: scratch, after: backup, of: stanza))
     }
     let ended = BackupError("the scratch server was ended while it replayed WAL")
     let lead = "the WAL after backup \(backup.label) cannot be replayed"

@@ -181,6 +181,11 @@ struct ScratchServer: Sendable {
   /// The time of the last commit that the replay has applied since the server started.
   var lastCommit: String? { lastLogged(after: "last completed transaction was at log time ") }
 
+  /// The start of the last WAL record that a finished replay has applied.
+  var lastReplayed: LSN? {
+    lastLogged(after: "redo done at ").flatMap { LSN(String($0.prefix { $0 != " " })) }
+  }
+
   func allowTablespaceChanges() throws { try Directory.make(tablespaceLinks, mode: 0o700, owner: owner) }
 
   private var overrides: String { data + "/postgresql.auto.conf" }
