@@ -8,8 +8,12 @@ struct ArchiveListingTests {
     segmentName(segment, timeline: timeline, bytes: 16 << 20)
   }
 
-  /// Each lies within one segment, and ends at 10 times its number.
   private func backups(_ places: (segment: UInt64, timeline: UInt64)...) throws -> [BackupCatalog.Backup] {
+    try catalog(places).backups
+  }
+
+  /// Each backup lies within one segment, and ends at 10 times its number.
+  private func catalog(_ places: [(segment: UInt64, timeline: UInt64)]) throws -> BackupCatalog {
     let entries = places.map { segment, timeline in
       let name = Self.name(segment, timeline)
       return """
@@ -19,7 +23,6 @@ struct ArchiveListingTests {
         """
     }
     return try BackupCatalog(json: "[{\"name\":\"s\",\"backup\":[\(entries.joined(separator: ","))]}]")
-      .backups
   }
 
   /// Each was stored at 10 times its number plus 5.
@@ -64,6 +67,44 @@ struct ArchiveListingTests {
     var listing = ArchiveListing(files: stored)
     listing.idleRecord = IdleRecord(text: record)
     #expect(listing.ends(of: try backups((1, 1))) == ["1": .init(until: until)])
+  }
+
+  @Test("the copy of the open segment does not stand in for a segment in a gap")
+  func openSegmentInGap() throws {
+    var stored = files([1, 2, 5])
+    stored["tercet.open"] = 999
+    var listing = ArchiveListing(files: stored)
+    listing.idleRecord = IdleRecord(text: "1 0/3000100 33000")
+    #expect(listing.reaches(of: try backups((1, 1))) == ["1": .init(until: 25, missing: Self.name(3))])
+    listing.idleRecord = IdleRecord(text: "1 0/3000000 33000")
+    #expect(listing.reaches(of: try backups((1, 1)))["1"]?.latestTarget == 33)
+  }
+
+  @Test(
+    "a position that may lie inside a WAL record needs the segments up to the insert position",
+    arguments: [
+      // The position ends a WAL record.
+      ("0/3000100", 0x500_0100, 3),
+      // The segment was closed, and nothing has followed.
+      ("0/4000000", 0x400_0028, 3),
+      // A WAL record may go on in later segments.
+      ("0/4000000", 0x400_0030, 4), ("0/3FFE000", 0x400_0030, 4), ("0/3FFE000", 0x600_0100, 6),
+      // Every WAL record ends in the position's segment.
+      ("0/3002000", 0x300_2020, 3), ("0/3002000", 0x300_4100, 3), ("0/3FFE000", 0x400_0028, 3),
+    ] as [(String, UInt64, UInt64)])
+  func neededSegment(position: String, inserted: UInt64, segment: UInt64) throws {
+    let record = try #require(IdleRecord(text: "1 \(position) 1"))
+    #expect(record.lastNeededSegment(inserted: LSN(inserted), segmentBytes: 16 << 20) == segment)
+  }
+
+  @Test(
+    "restores work again from the first backup after the gap, whichever backup the replay began with",
+    arguments: [
+      (0x100_0200, "2"), (0x300_0100, "6"), (0x600_0028, "8"), (0x900_0100, nil),
+    ] as [(UInt64, String?)])
+  func backupAfterGap(replayed: UInt64, label: String?) throws {
+    let stanza = try #require(try catalog([(1, 1), (2, 1), (6, 1), (8, 1)]).stanzas.first)
+    #expect(stanza.firstBackup(after: stanza.backups[0], beyond: LSN(replayed))?.label == label)
   }
 
   @Test(

@@ -5,14 +5,16 @@ import Testing
 
 @Suite("The ranges of `tercet backup ls`")
 struct BackupListTests {
-  /// The `restorable` lines for backups after which no time is proven.
-  private func ranges(missing segments: [String?]) -> [String] {
+  /// The `restorable` lines for backups that are a minute apart.
+  ///
+  /// - Parameter proven: the latest restorable time of each backup that has one, by the backup's place.
+  private func ranges(missing segments: [String?], proven: [Int: Int64] = [:]) -> [String] {
     let backups = segments.enumerated().map { place, segment in
       let time = Int64(place) * 60_000
       var backup = BackupList.Backup(
         label: "L\(place)", type: .full, stanza: "shop", startedMilliseconds: time,
         endedMilliseconds: time + 1_000, databaseBytes: 1, storedBytes: 1, postgresVersion: "17")
-      backup.restorableUntilMilliseconds = backup.endedMilliseconds
+      backup.restorableUntilMilliseconds = proven[place] ?? backup.endedMilliseconds
       backup.missingSegment = segment
       return backup
     }
@@ -27,5 +29,14 @@ struct BackupListTests {
     #expect(ranges(missing: [nil]) == [latest])
     #expect(ranges(missing: ["06"]) == [first])
     #expect(ranges(missing: ["06", nil]) == [first, latest])
+  }
+
+  @Test("a replaced primary's backup neither begins the range of later backups nor splits a range")
+  func replacedPrimary() {
+    let later = ranges(missing: [nil, nil], proven: [1: 200_000])
+    #expect(later.count == 2)
+    #expect(later.first == "  restorable  with --backup L0 --to backup")
+    let whole = ranges(missing: [nil], proven: [0: 200_000])
+    #expect(ranges(missing: [nil, nil, nil], proven: [0: 200_000, 2: 200_000]) == whole)
   }
 }

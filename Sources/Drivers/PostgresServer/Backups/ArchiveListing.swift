@@ -82,7 +82,7 @@ package struct ArchiveListing: Hashable, Sendable {
         [stored[path.name(ofSegment: max(end, 1) - 1)] ?? 0] + later
         + backups.filter { $0.start.rawValue / bytes >= end }.map(\.started)
       let archived = bounds.min() ?? 0
-      let idle = endOfIdleness(on: path, before: end) ?? 0
+      let idle = endOfIdleness(on: path, before: end, isGap: !later.isEmpty) ?? 0
       var reach = Reach(until: max(backup.ended + 1, archived, idle), missing: later.isEmpty ? nil : missing)
       // Postgres reaches a target time only when it reads a later commit, and the time of an upload proves none.
       if idle > backup.ended + 1 { reach.latestTarget = idle }
@@ -93,10 +93,12 @@ package struct ArchiveListing: Hashable, Sendable {
 
   /// The time of the idle record, if the WAL reaches its position.
   ///
-  /// - Parameter missing: the number of the first segment that is not stored. A record within it was stored after the
-  ///   `OpenSegment`.
-  private func endOfIdleness(on path: RecoveryPath, before missing: UInt64) -> Int64? {
-    let end = hasOpenSegment ? (missing + 1) * path.segmentBytes - 1 : missing * path.segmentBytes
+  /// - Parameters:
+  ///   - missing: the number of the first segment that is not stored. A record within it was stored after the
+  ///     `OpenSegment`.
+  ///   - isGap: whether later segments are stored. The `OpenSegment` may then be a copy of any segment.
+  private func endOfIdleness(on path: RecoveryPath, before missing: UInt64, isGap: Bool) -> Int64? {
+    let end = hasOpenSegment && !isGap ? (missing + 1) * path.segmentBytes - 1 : missing * path.segmentBytes
     guard let record = idleRecord, record.position <= LSN(end),
       path.includes(timeline: record.timeline, upTo: record.position)
     else { return nil }

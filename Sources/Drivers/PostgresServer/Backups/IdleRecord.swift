@@ -14,6 +14,8 @@ package struct IdleRecord: Hashable, Sendable {
 
   /// `XLOG_BLCKSZ`.
   private static let pageBytes: UInt64 = 8_192
+  /// `SizeOfXLogLongPHD`: a segment's first record begins after it.
+  static let segmentHeaderBytes: UInt64 = 40
 
   package var timeline: UInt64
   package var position: LSN
@@ -36,6 +38,17 @@ package struct IdleRecord: Hashable, Sendable {
   /// Whether a replay can end exactly at the position. Postgres flushes up to the end of a WAL record, or up to a
   /// page boundary, which may lie inside a WAL record.
   var endsWALRecord: Bool { position.rawValue % Self.pageBytes != 0 }
+
+  /// The number of the last segment that a replay needs to get to the position. A replay applies only whole WAL
+  /// records, and one that the position lies in may go on in later segments.
+  ///
+  /// - Parameter inserted: the server's insert position, read after this record. No earlier WAL record ends beyond it.
+  package func lastNeededSegment(inserted: LSN, segmentBytes: UInt64) -> UInt64 {
+    let last = (max(position.rawValue, 1) - 1) / segmentBytes
+    guard !endsWALRecord, inserted.rawValue > position.rawValue + Self.segmentHeaderBytes else { return last }
+    // The insert position of an empty segment lies after its header.
+    return (inserted.rawValue - Self.segmentHeaderBytes - 1) / segmentBytes
+  }
 
   /// Whether this record covers both more WAL and a later time.
   func isLater(than other: IdleRecord) -> Bool {

@@ -5,14 +5,21 @@ internal import Support
 /// Renews the repository's `IdleRecord`. If the primary's unfinished segment holds commits, it first stores the
 /// `OpenSegment`. The record takes the path of a segment, so it also shows a repository that fails.
 struct IdleRecorder: Sendable {
+  /// The primary's state at one moment.
+  private struct Reading {
+    var end: IdleRecord
+    /// The value of `IdleRecord.lastNeededSegment` for `end`.
+    var lastNeededSegment: UInt64
+    /// The server's `archive_timeout`; nil if that is off.
+    var timeout: Duration?
+  }
+
   /// With the audit's tick and the upload, a commit is stored within `promisedDelay`.
   private static let longestInterval = Duration.seconds(50)
   /// An `archive_timeout` up to this leaves the commits to Postgres' archiver.
   private static let promisedDelay = Duration.seconds(60)
   private static let retryInterval = Duration.seconds(15)
   private static let samplingInterval = Duration.seconds(30)
-  /// `SizeOfXLogLongPHD`: a segment's first record begins after it.
-  private static let headerBytes: UInt64 = 40
 
   private let database: String
   private let configuration: PostgresServer.Configuration
@@ -26,8 +33,8 @@ struct IdleRecorder: Sendable {
   private var scanned: LSN?
   /// The record that was stored last.
   private var stored: IdleRecord?
-  /// An earlier end of the WAL, which becomes the record once the repository has the segments up to it.
-  private var sample: IdleRecord?
+  /// An earlier end of the WAL, which becomes the record once the repository has the segments that it needs.
+  private var sample: Reading?
   /// Each record that `renew` stores puts this off, so a quiet server is not asked twice.
   private var sampleDueAt = ContinuousClock.now
   /// Why the repository has refused the last record. It ends when the repository accepts a record or a segment.
@@ -57,13 +64,19 @@ struct IdleRecorder: Sendable {
     let began = ContinuousClock.now
     dueAt = began + Self.retryInterval
     // Without evidence there is no record. The health probe reports a server that does not answer.
-    guard let (end, timeout) = try? readPrimary() else { return }
-    dueAt = began + min(timeout ?? Self.longestInterval, Self.longestInterval)
+    guard let reading = try? readPrimary(on: history) else { return }
+    let end = reading.end
+    dueAt = began + min(reading.timeout ?? Self.longestInterval, Self.longestInterval)
     let start = LSN(number * history.segmentBytes)
     guard end.timeline == history.timeline, end.position.rawValue / history.segmentBytes == number else {
       return
     }
-    let storesCommits = timeout.map { $0 > Self.promisedDelay } ?? true
+    guard end.position > start || reading.lastNeededSegment < number else {
+      // The last finished segment may end inside a WAL record, whose rest is not flushed yet.
+      dueAt = min(dueAt, began + Self.retryInterval)
+      return
+    }
+    let storesCommits = reading.timeout.map { $0 > Self.promisedDelay } ?? true
     let isIdle = await hasNoCommit(in: name, from: start, to: end, isolation: isolation)
     guard isIdle || storesCommits else { return }
     guard isIdle || commitsDueAt <= began else {
@@ -117,15 +130,14 @@ struct IdleRecorder: Sendable {
   ) async {
     guard sampleDueAt <= .now else { return }
     var archived: IdleRecord?
-    if let sample, sample.timeline == history.timeline, stored.map(sample.isLater) ?? true {
-      let last = (max(sample.position.rawValue, 1) - 1) / history.segmentBytes
-      let name = history.name(ofSegment: last)
-      guard last < number, unconfirmed.allSatisfy({ $0 > name }) else { return }
-      archived = sample
+    if let sample, sample.end.timeline == history.timeline, stored.map(sample.end.isLater) ?? true {
+      let name = history.name(ofSegment: sample.lastNeededSegment)
+      guard sample.lastNeededSegment < number, unconfirmed.allSatisfy({ $0 > name }) else { return }
+      archived = sample.end
     }
     sampleDueAt = .now + Self.samplingInterval
-    sample = try? readPrimary()?.end
-    guard let archived, let end = sample, end.timeline == history.timeline else { return }
+    sample = try? readPrimary(on: history)
+    guard let archived, let end = sample?.end, end.timeline == history.timeline else { return }
     do {
       let tool = try pgBackRest()
       guard try await !hasForeignWAL(beside: end, of: history, with: tool) else { return }
@@ -136,22 +148,29 @@ struct IdleRecorder: Sendable {
     }
   }
 
-  /// The timeout is the server's `archive_timeout`; nil if that is off.
-  private func readPrimary() throws -> (end: IdleRecord, timeout: Duration?)? {
+  private func readPrimary(on history: RecoveryPath) throws -> Reading? {
     guard let connection = try session.connectToPrimary()?.connection,
       let end = try session.endOfPrimaryWAL(connection)
     else { return nil }
-    let seconds = try connection.query(
-      "SELECT nullif(extract(epoch FROM current_setting('archive_timeout')::interval)::int, 0)"
-    ).first?[0]
-    return (end, seconds.flatMap { Int($0) }.map { Duration.seconds($0) })
+    let row = try connection.query(
+      """
+      SELECT pg_current_wal_insert_lsn(),
+        nullif(extract(epoch FROM current_setting('archive_timeout')::interval)::int, 0)
+      """
+    ).first
+    guard let row, let inserted = row[0].flatMap({ LSN($0) }) else { return nil }
+    return Reading(
+      end: end,
+      lastNeededSegment: end.lastNeededSegment(inserted: inserted, segmentBytes: history.segmentBytes),
+      timeout: row[1].flatMap { Int($0) }.map { Duration.seconds($0) })
   }
 
   /// False too if the WAL cannot be read.
   private mutating func hasNoCommit(
     in name: String, from start: LSN, to end: IdleRecord, isolation: isolated (any Actor)?
   ) async -> Bool {
-    guard end.position != scanned, end.position.rawValue > start.rawValue + Self.headerBytes else {
+    guard end.position != scanned, end.position.rawValue > start.rawValue + IdleRecord.segmentHeaderBytes
+    else {
       return end.position == scanned || end.position == start
     }
     let directory = session.data + "/pg_wal"

@@ -76,9 +76,10 @@ extension BackupList {
         continue
       }
       let archived = backup.latestStateMilliseconds ?? until
-      // Backups in one run of WAL end at the same file.
-      if let last = ranges.last, last.missing == backup.missingSegment {
-        if until > backup.endedMilliseconds { ranges[ranges.count - 1].until = max(last.until, until) }
+      // Backups in one run of WAL end at the same file and time. No WAL continues a replaced primary's backup.
+      if let last = ranges.last, last.missing == backup.missingSegment,
+        until <= max(last.until, backup.endedMilliseconds)
+      {
         ranges[ranges.count - 1].archived = max(last.archived, archived)
       } else {
         ranges.append((backup.label, backup.endedMilliseconds, until, archived, backup.missingSegment))
