@@ -252,7 +252,9 @@ def test_drill_needs_no_live_server(site):
     del entry["parameters"]
     site.deploy()
     fails("prepared transactions", "backup", "verify", shop.name, "--backup", json.loads(first)["label"])
-    tercet("backup", "create", shop.name)
+    # The drill also replays to the volume's newest restore point, which its first scheduled backup may have set by now.
+    for name in shop.name, site.volume:
+        tercet("backup", "create", name)
     tercet("backup", "verify", shop.name)
     shop.remove()
 
