@@ -27,10 +27,13 @@ def start(directory: Path, access_key: str = ACCESS_KEY, secret_key: str = SECRE
     credentials = [{"accessKey": access_key, "secretKey": secret_key}]
     identity = {"name": "tercet", "credentials": credentials, "actions": ["Admin", "Read", "Write", "List"]}
     (directory / "s3.json").write_text(json.dumps({"identities": [identity]}))
+    # The server's parts reach each other through sockets with fixed names in /tmp, which all labs share. With its
+    # directory as its /tmp, it cannot answer from the bucket of another lab's server.
     command = (
-        f"{WEED} -logtostderr server -master.telemetry=false -dir={directory} -ip={address} -volume.max=20"
-        f" -master.volumeSizeLimitMB=64 -s3 -s3.port=8333 -s3.port.iceberg=0 -s3.config={directory}/s3.json"
-        f" -s3.cert.file={directory}/s3.pem -s3.key.file={directory}/s3.key"
+        f"""unshare --mount --propagation slave sh -c 'mount --bind "$0" /tmp && exec "$@"' {directory}"""
+        f" {WEED} -logtostderr server -master.telemetry=false -dir=/tmp -ip={address} -volume.max=20"
+        " -master.volumeSizeLimitMB=64 -s3 -s3.port=8333 -s3.port.iceberg=0 -s3.config=/tmp/s3.json"
+        " -s3.cert.file=/tmp/s3.pem -s3.key.file=/tmp/s3.key"
     )
     with (directory / "log").open("w") as log:
         # It ends with its zone.
