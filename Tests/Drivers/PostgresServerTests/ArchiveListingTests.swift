@@ -103,8 +103,32 @@ struct ArchiveListingTests {
       (0x100_0200, "2"), (0x300_0100, "6"), (0x600_0028, "8"), (0x900_0100, nil),
     ] as [(UInt64, String?)])
   func backupAfterGap(replayed: UInt64, label: String?) throws {
-    let stanza = try #require(try catalog([(1, 1), (2, 1), (6, 1), (8, 1)]).stanzas.first)
-    #expect(stanza.firstBackup(after: stanza.backups[0], beyond: LSN(replayed))?.label == label)
+    var stanza = try #require(try catalog([(1, 1), (2, 1), (6, 1), (8, 1)]).stanzas.first)
+    stanza.reaches = ArchiveListing(files: files([1, 2, 3, 6, 8])).reaches(of: stanza.backups)
+    #expect(stanza.firstBackup(after: stanza.backups[0], beyond: LSN(replayed), history: "")?.label == label)
+  }
+
+  @Test("restores do not work again from a backup that lacks its own WAL")
+  func brokenBackupAfterGap() throws {
+    var stanza = try #require(try catalog([(1, 1), (2, 1), (6, 1), (7, 1)]).stanzas.first)
+    stanza.reaches = ArchiveListing(files: files([1, 2, 3, 5, 7, 8])).reaches(of: stanza.backups)
+    #expect(stanza.firstBackup(after: stanza.backups[1], beyond: LSN(0x300_0100), history: "")?.label == "7")
+  }
+
+  @Test(
+    "restores do not work again from a replaced primary's backup",
+    arguments: [("0/3000500", "6"), ("0/5000500", "4")])
+  func replacedBackupAfterGap(fork: String, label: String) throws {
+    let history = "1\t\(fork)\tno recovery target specified\n"
+    var stored = files([1, 4]).merging(files([5, 6], timeline: 2)) { first, _ in first }
+    stored["00000002.history"] = 50
+    var listing = ArchiveListing(files: stored)
+    listing.histories[2] = history
+    var stanza = try #require(try catalog([(1, 1), (4, 1), (6, 2)]).stanzas.first)
+    stanza.reaches = listing.reaches(of: stanza.backups)
+    #expect(stanza.reaches["4"]?.until != nil)
+    let first = stanza.firstBackup(after: stanza.backups[0], beyond: LSN(0x100_0200), history: history)
+    #expect(first?.label == label)
   }
 
   @Test(

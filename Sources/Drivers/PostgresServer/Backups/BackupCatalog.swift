@@ -16,15 +16,28 @@ package struct BackupCatalog: Hashable, Sendable {
     /// From the annotations of its newest backup that has them.
     package var cluster: String?
     package var restoredFrom: String?
-    /// By label. Only `PostgresServer.catalog` reads them; `reachError` says why it could not.
+    /// By label. They need a listing of the WAL, which `PostgresServer.catalog` makes; `reachError` says why it could not.
     package var reaches: [String: ArchiveListing.Reach] = [:]
     package var reachError: String?
 
-    /// The first later backup that needs none of the WAL at which a replay from a backup has broken off.
+    /// The backups that a restore may begin with, unless it stops at the backup. A primary that was cut off may have
+    /// finished a backup with WAL that its successor never received.
     ///
-    /// - Parameter position: that of the last WAL record that was replayed.
-    package func firstBackup(after backup: Backup, beyond position: LSN) -> Backup? {
-      backups.first { $0.ended > backup.ended && $0.start > position }
+    /// - Parameter history: the content of the latest timeline's history file.
+    func usableBackups(history: String) -> [Backup] {
+      backups.filter { $0.end <= forkPosition(of: $0.timeline, history: history) ?? $0.end }
+    }
+
+    /// The first usable backup after the place at which a replay from a backup has broken off. The `reaches` must show
+    /// that the repository has that backup's own WAL.
+    ///
+    /// - Parameters:
+    ///   - position: that of the last WAL record that was replayed.
+    ///   - history: see `usableBackups`.
+    package func firstBackup(after backup: Backup, beyond position: LSN, history: String) -> Backup? {
+      usableBackups(history: history).first {
+        $0.ended > backup.ended && $0.start > position && reaches[$0.label]?.until != nil
+      }
     }
   }
 

@@ -53,27 +53,44 @@ extension BackupJob {
     throw BackupError("the backups of history \(stanza.name) from before the restore point have expired")
   }
 
-  /// A primary that was cut off may have finished a backup with WAL that its successor never received.
   private func newestUsableBackup(in stanza: BackupCatalog.Stanza) async throws -> BackupCatalog.Backup {
     if let record = work.request.point?.record { return try await newestBackup(in: stanza, before: record) }
-    // The stanza was chosen because it has one.
-    let candidates = Array(
-      stanza.backups.filter { work.request.fits(label: $0.label, ended: $0.ended) }.reversed())
-    guard !work.request.stopsAtBackup, let timeline = stanza.lastSegment?.prefix(8),
-      let archive = stanza.archive,
-      UInt64(timeline, radix: 16) != candidates[0].timeline,
+    func fits(_ backup: BackupCatalog.Backup) -> Bool {
+      work.request.fits(label: backup.label, ended: backup.ended)
+    }
+    guard let newest = stanza.backups.last(where: fits) else {
+      preconditionFailure("the stanza was chosen because it has a backup that fits")
+    }
+    guard !work.request.stopsAtBackup else { return newest }
+    let history = await latestHistory(of: stanza)
+    guard let backup = stanza.usableBackups(history: history).last(where: fits) else {
+      throw BackupError(
+        "backup \(newest.label) was made on a replaced primary; it only restores with `--to backup`")
+    }
+    return backup
+  }
+
+  /// The first backup that restores times beyond the end of a replay; nil too if the WAL cannot be listed.
+  func firstUsableBackup(in stanza: BackupCatalog.Stanza, after backup: BackupCatalog.Backup, beyond end: LSN)
+    async -> BackupCatalog.Backup?
+  {
+    // Most replays end after the last backup, and need no listing.
+    guard stanza.backups.contains(where: { $0.start > end }),
+      let reaches = try? await pgBackRest.reaches(in: stanza)
+    else { return nil }
+    var listed = stanza
+    listed.reaches = reaches
+    return listed.firstBackup(after: backup, beyond: end, history: await latestHistory(of: stanza))
+  }
+
+  /// The history file of the last segment's timeline; empty if every backup is on that timeline, or it cannot be read.
+  private func latestHistory(of stanza: BackupCatalog.Stanza) async -> String {
+    guard let timeline = stanza.lastSegment?.prefix(8), let archive = stanza.archive,
+      stanza.backups.contains(where: { $0.timeline != UInt64(timeline, radix: 16) }),
       let history = try? await pgBackRest.output([
         "repo-get", "archive/\(stanza.name)/\(archive)/\(timeline).history",
       ])
-    else { return candidates[0] }
-    guard
-      let backup = candidates.first(where: {
-        $0.end <= forkPosition(of: $0.timeline, history: history) ?? $0.end
-      })
-    else {
-      throw BackupError(
-        "backup \(candidates[0].label) was made on a replaced primary; it only restores with `--to backup`")
-    }
-    return backup
+    else { return "" }
+    return history
   }
 }

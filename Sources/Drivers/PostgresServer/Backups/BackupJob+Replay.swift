@@ -65,7 +65,7 @@ extension BackupJob {
     }
     if let result { return result }
     let stanza = catalog[backup.stanza]
-    let failure = recoveryFailure(of: scratch, stanza, from: backup)
+    let failure = await recoveryFailure(of: scratch, stanza, from: backup)
     guard scratch.hasMissedTarget else { throw failure }
     let lastCommit = scratch.lastCommit
     let mayEndEarly = work.mayEndEarly(
@@ -73,7 +73,7 @@ extension BackupJob {
     guard idle != nil || mayEndEarly else { throw failure }
     // Postgres has kept the segments that it has replayed. Any further ones could hold later commits.
     guard var whole = try await run(to: .endOfWAL, fetchingWith: "exit 1") else {
-      throw recoveryFailure(of: scratch, stanza, from: backup)
+      throw await recoveryFailure(of: scratch, stanza, from: backup)
     }
     whole.lastCommit = whole.lastCommit ?? lastCommit
     if let idle, try hasReached(idle, whole.server, in: scratch) {
@@ -83,7 +83,7 @@ extension BackupJob {
     if let shortfall = whole.shortfall {
       // A replay that stops at a gap never gets to the archive's last files.
       let gap = try gap(after: backup, of: stanza, on: scratch.session.connect(to: whole.server))
-      let text = missedTarget(
+      let text = await missedTarget(
         ": \(gap ?? shortfall); \(whole.remedy)", in: scratch, after: backup, of: stanza)
       throw BackupError(text, .damaged)
     }
@@ -106,11 +106,13 @@ extension BackupJob {
       // Postgres stops after a commit only if that is named by its transaction.
       _ = try await replay(
         backup, in: scratch, to: .beforeCommit(time: time), fetchingWith: fetcher.command, tools)
-      guard let id = scratch.nextTransaction else { throw recoveryFailure(of: scratch, nil, from: backup) }
+      guard let id = scratch.nextTransaction else {
+        throw await recoveryFailure(of: scratch, nil, from: backup)
+      }
       if !scratch.hasStoppedTooEarly { target = .afterTransaction(id: id) }
     }
     guard let result = try await replay(backup, in: scratch, to: target, fetchingWith: fetcher.command, tools)
-    else { throw recoveryFailure(of: scratch, nil, from: backup) }
+    else { throw await recoveryFailure(of: scratch, nil, from: backup) }
     // Concurrent commits may be in the WAL in another order than their times.
     guard result.lastCommit == time else { throw insideDrop(after: time) }
     return result
@@ -285,9 +287,10 @@ extension BackupJob {
   private func missedTarget(
     _ detail: FailureText, in scratch: ScratchServer, after backup: BackupCatalog.Backup,
     of stanza: BackupCatalog.Stanza?
-  ) -> FailureText {
+  ) async -> FailureText {
     let text: FailureText = "the archived WAL ends before that time\(detail)"
-    guard let later = stanza?.firstBackup(after: backup, beyond: scratch.lastReplayed ?? backup.start) else {
+    let end = scratch.lastReplayed ?? backup.start
+    guard let stanza, let later = await firstUsableBackup(in: stanza, after: backup, beyond: end) else {
       return text
     }
     return "\(text); it can be restored again from \(utcText(milliseconds: (later.ended + 1) * 1_000))"
@@ -295,7 +298,7 @@ extension BackupJob {
 
   private func recoveryFailure(
     of scratch: ScratchServer, _ stanza: BackupCatalog.Stanza?, from backup: BackupCatalog.Backup
-  ) -> BackupError {
+  ) async -> BackupError {
     guard scratch.refusedTablespace == nil else {
       return BackupError(
         "the WAL after backup \(backup.label) creates a tablespace, which cannot be replayed beside the live server; "
@@ -303,7 +306,7 @@ extension BackupJob {
     }
     guard !scratch.hasMissedTarget else {
       let detail: FailureText? = scratch.lastCommit.map { "; its last commit is at \($0)" }
-      return BackupError(missedTarget(detail ?? "", in: scratch, after: backup, of: stanza))
+      return BackupError(await missedTarget(detail ?? "", in: scratch, after: backup, of: stanza))
     }
     let ended = BackupError("the scratch server was ended while it replayed WAL")
     let lead = "the WAL after backup \(backup.label) cannot be replayed"
