@@ -59,6 +59,23 @@ extension BackupList {
   /// The proof of a time follows a busy database's WAL by up to this.
   private static let usualLagMilliseconds: Int64 = 120_000
 
+  /// The times that one run of WAL restores, from the end of its first backup.
+  private struct TimeRange {
+    var label: String
+    var from: Int64
+    var until: Int64
+    var archived: Int64
+    var missing: String?
+
+    /// Whether a later backup lies in the same run of WAL.
+    func includes(_ backup: Backup, restorableUntil end: Int64) -> Bool {
+      // No WAL continues a replaced primary's backup. Any other backup is followed by the later backup's own WAL.
+      let isReplaced = missing == nil && archived == from && archived < backup.startedMilliseconds
+      // Backups in one run of WAL end at the same file and time.
+      return !isReplaced && missing == backup.missingSegment && end <= max(until, backup.endedMilliseconds)
+    }
+  }
+
   private static func history(of backups: [Backup]) -> [String] {
     guard let first = backups.first else { return [] }
     let facts = [
@@ -66,7 +83,7 @@ extension BackupList {
       first.restoredFrom.map { "restored from \($0)" },
       first.own == true ? "this database's" : "not known as this database's",
     ]
-    var ranges: [(label: String, from: Int64, until: Int64, archived: Int64, missing: String?)] = []
+    var ranges: [TimeRange] = []
     var unusable: [String] = []
     for backup in backups {
       guard let until = backup.restorableUntilMilliseconds else {
@@ -76,13 +93,13 @@ extension BackupList {
         continue
       }
       let archived = backup.latestStateMilliseconds ?? until
-      // Backups in one run of WAL end at the same file and time. No WAL continues a replaced primary's backup.
-      if let last = ranges.last, last.missing == backup.missingSegment,
-        until <= max(last.until, backup.endedMilliseconds)
-      {
+      if let last = ranges.last, last.includes(backup, restorableUntil: until) {
         ranges[ranges.count - 1].archived = max(last.archived, archived)
       } else {
-        ranges.append((backup.label, backup.endedMilliseconds, until, archived, backup.missingSegment))
+        ranges.append(
+          TimeRange(
+            label: backup.label, from: backup.endedMilliseconds, until: until, archived: archived,
+            missing: backup.missingSegment))
       }
     }
     var lines = ["", "History \(first.stanza) (\(facts.compactMap(\.self).joined(separator: ", ")))"]
