@@ -181,7 +181,8 @@ struct ScratchServer: Sendable {
   /// The time of the last commit that the replay has applied since the server started.
   var lastCommit: String? { lastLogged(after: "last completed transaction was at log time ") }
 
-  /// The start of the last WAL record that a finished replay has applied.
+  /// The start of the last WAL record that a finished replay has applied. If the replay has stopped before a target,
+  /// Postgres names the first record that was not applied instead.
   var lastReplayed: LSN? {
     lastLogged(after: "redo done at ").flatMap { LSN(String($0.prefix { $0 != " " })) }
   }
