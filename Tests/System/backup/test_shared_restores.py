@@ -12,7 +12,7 @@ from checks import check, say, step
 from labs import Flavour
 from timing import within
 from volume_lab import enable_cluster_backup, fails, faults, start_zones
-from volume_stacks import IMAGE, tercet
+from volume_stacks import IMAGE, Replicas, tercet
 
 # The application writes a file, and then its row. JuiceFS caches a block by its ID and size, so all sizes are equal.
 UPLOAD = """set -e; cd /uploads
@@ -22,16 +22,18 @@ for n in $(busybox seq $2); do
   digest=$(busybox md5sum </tmp/$1 | head -c 32)
   psql -qc "INSERT INTO files VALUES ('$1-$n', '$digest', clock_timestamp())"
 done"""
-LISTING = "cd /uploads; busybox find . -type f -exec busybox md5sum {} +"
 
 
 @dataclass
-class Site:
+class Site(Replicas):
     """A stack and its database, which have one name."""
 
     name: str
     port: int
     repository: Path | None = None
+
+    def __post_init__(self):
+        super().__init__(f"{self.name}_web")
 
     def deploy(self, replicas=2, is_shared=True):
         web = {
@@ -62,13 +64,6 @@ class Site:
         tercet("db", "remove", self.name, "--confirm", self.name)
         tercet("remove", "--yes", self.name)
 
-    def containers(self, zone):
-        label = f"label=com.docker.swarm.service.name={self.name}_web"
-        return lab.docker(zone, "ps", "--quiet", "--filter", label).split()
-
-    def shell(self, zone, script, *arguments):
-        return lab.docker(zone, "exec", self.containers(zone)[0], "sh", "-c", script, "sh", *arguments)
-
     def sql(self, statement):
         return lab.tercet("db", "psql", self.name, "--", "--no-psqlrc", "-qAtc", statement).splitlines()
 
@@ -80,11 +75,6 @@ class Site:
 
     def rows(self, until="infinity"):
         return dict(line.split("|") for line in self.sql(f"SELECT name, digest FROM files WHERE at <= '{until}'"))
-
-    def files(self, zone):
-        """Reads all files, which also fills the node's cache."""
-        entries = (line.split("  ./") for line in self.shell(zone, LISTING).splitlines())
-        return {name: digest for digest, name in entries}
 
     def inodes(self, zone, prefix):
         return set(self.shell(zone, f"busybox stat -c %i /uploads/{prefix}-*").split())

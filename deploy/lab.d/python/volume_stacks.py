@@ -43,6 +43,26 @@ def job(*volumes):
     return service(*volumes, replicas=0, labels=labels, restart_policy={"condition": "none"}) | {"command": command}
 
 
+class Replicas:
+    """The containers of a service that has a shared volume at /uploads."""
+
+    def __init__(self, service):
+        """`service` is Docker's name for it, such as `site_web`."""
+        self.service = service
+
+    def containers(self, zone):
+        label = f"label=com.docker.swarm.service.name={self.service}"
+        return lab.docker(zone, "ps", "--quiet", "--filter", label).split()
+
+    def shell(self, zone, script, *arguments):
+        return lab.docker(zone, "exec", self.containers(zone)[0], "sh", "-c", script, "sh", *arguments)
+
+    def files(self, zone, directory=""):
+        """The digests of the files, by their paths in the volume. Reading them also fills the node's cache."""
+        listing = self.shell(zone, "cd /uploads; busybox find ./$1 -type f -exec busybox md5sum {} +", directory)
+        return {name: digest for digest, name in (line.split("  ./") for line in listing.splitlines())}
+
+
 class Stack:
     def __init__(self, name, repository=None):
         self.name, self.repository = name, repository
