@@ -34,6 +34,14 @@ def test_soak_verdict():
         assert managers.grows(series(lambda number: 70_000 * number + 2 * MIB * (number % 5 in (1, 3)), noise=100_000))
         assert not managers.grows(series(lambda number: 2 * MIB * (number % 5 in (1, 3)), noise=100_000))
 
+    # A round uploads 690 kB. A late vacuum that keeps them for a while passes, and a leak of a fifth fails.
+    tables = QUANTITIES["shared volume's tables"]
+    assert not tables.grows([3 * MIB + 690_000 * ((number > 30) + (number % 5 == 2)) for number in YEAR])
+    assert tables.grows([3 * MIB + 690_000 * number // 5 for number in YEAR])
+    juicefs = QUANTITIES["JuiceFS's memory"]
+    assert not any(juicefs.grows(series(lambda _: 15 * MIB, noise=3 * MIB)) for _ in range(20))
+    assert juicefs.grows(series(lambda number: 15 * MIB + 2 * MIB * number, noise=3 * MIB))
+
     samples = [{name: {"a": 5, "b": 5} for name in QUANTITIES} for _ in YEAR]
     for number, sample in enumerate(samples):
         sample["containers"] = {"a": number, "b": 40 - number}

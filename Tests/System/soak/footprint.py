@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 import sqlite3
-import subprocess
 import tempfile
 import time
 from collections import defaultdict
@@ -15,18 +14,14 @@ from pathlib import Path
 import lab
 import usage
 from checks import Failure
+from mount_footprint import CACHES, of_mounts, of_tables
 from shop_cluster import fetch
 from soak_clients import operator_connection
 from soak_stacks import EXPORTS, REVIEW_NAME
+from usage import disk_bytes
 
 # An idle manager shortens its log after 5 s, and returns free memory every 10 s.
 REST_SECONDS = 16
-
-
-def disk_bytes(path, *left_out):
-    """du fails if a file vanishes, and still prints the sum."""
-    command = ["du", "--summarize", "--one-file-system", "--block-size=1", *(f"--exclude={each}" for each in left_out)]
-    return int(subprocess.run([*command, path], capture_output=True, text=True, check=False).stdout.split()[0])
 
 
 def output(zone, script):
@@ -71,8 +66,8 @@ def of_manager(zone, running):
     return {
         "manager's open files": len(os.listdir(f"/proc/{manager.pid}/fd")),
         "manager's threads": manager.threads,
-        "manager's directory": disk_bytes(directory, "tasks-*", "*requests-*"),
-        "manager's directory with logs": disk_bytes(directory),
+        "manager's directory": disk_bytes(directory, "tasks-*", "*requests-*", CACHES),
+        "manager's directory with logs": disk_bytes(directory, CACHES),
         "metrics' series": len(re.findall(r"(?m)^tercet_", fetch(zone, 7480, "/metrics")[1])),
         "processes": len(running),
         "replicated state": snapshot_bytes(directory),
@@ -135,9 +130,13 @@ def measure():
         sample["exports"]["repository"] = disk_bytes(EXPORTS)
         for zone in "abc":
             running = usage.processes(zone)
-            found = of_manager(zone, running) | (of_servers(zone, running) if zone in lab.DATA_ZONES else {})
+            found = of_manager(zone, running)
+            if zone in lab.DATA_ZONES:
+                found |= of_servers(zone, running) | of_mounts(zone, running)
             for name, value in found.items():
                 sample[name][zone] = value
+        for name, value in of_tables().items():
+            sample[name]["database"] = value
         sample["records of removed stacks"] = records_of_removed_stacks()
         volumes = lab.tercet_outside("volume", "ls", "--json")
         sample["records of their volumes"]["cluster"] = removed_stacks_in(volumes)

@@ -4,11 +4,14 @@ import re
 import shutil
 
 import lab
+import volume_stacks
 
 DATABASE = "shop"
 HOST = "www.site.test"
 ECHO_PORT = 9200
 JOBS = 4
+# A service and a job of the shop. Each has a shared volume of its own name.
+UPLOADS, REPORTS = "uploads", "reports"
 # The zones have its parent as /var/backups.
 EXPORTS = lab.DIRECTORY / "backups/exports"
 REVIEW_NAME = re.compile(r"review-\d+")
@@ -100,3 +103,16 @@ def pool_override():
     """For the shop's stack: an application on each node with a pool of database sessions."""
     login = {"PGHOST": "db", "PGUSER": "shop", "PGPASSWORD": "shop", "PGAPPNAME": "pool", "PGCONNECT_TIMEOUT": "10"}
     return {"services": {"pool": service(command=["sh", "-c", POOL], environment=login, deploy={"mode": "global"})}}
+
+
+def sharing_override():
+    """For the shop's stack. The mounts of the uploads last all year, whereas the job's mount ends after each run."""
+    uploads = volume_stacks.service(UPLOADS, mode="global") | {"command": ["busybox", "sleep", "365d"]}
+    script = f"cd /{REPORTS} && echo report >note && busybox cat note && busybox rm note"
+    reports = volume_stacks.job(REPORTS) | {"command": ["sh", "-c", script]}
+    return {
+        "services": {UPLOADS: uploads, REPORTS: reports},
+        "volumes": {name: {"x-shared": {"database": DATABASE}} for name in (UPLOADS, REPORTS)},
+        # Vacuum frees the space of deleted files. With its usual minute, chance would decide in which round it does.
+        "x-databases": {DATABASE: {"parameters": {"autovacuum_naptime": "15s"}}},
+    }

@@ -1,4 +1,4 @@
-"""No slow leak: a year's work in an hour, on managers that never restart."""
+"""No slow leak: a year's work in an hour, on managers that never restart. Needs 'deploy/install juicefs'."""
 
 import json
 import os
@@ -11,10 +11,11 @@ import lab
 import pytest
 import usage
 from checks import Failure, check, say, step, wait_until
+from mount_footprint import instance_of_uploads
 from shop_cluster import SHOP, Shop, stack_file, wait_until_healthy
 from soak.verdict import ROUNDS_OF_A_YEAR, judge
 from soak_clients import fill_request_ledger
-from soak_stacks import EXPORTS, pool_override
+from soak_stacks import EXPORTS, pool_override, sharing_override
 from workload import PATIENCE_SECONDS, Workload
 
 pytestmark = pytest.mark.full
@@ -35,6 +36,11 @@ A_YEAR = {
     "received heartbeats": 20,
     "connections that outlived a reload": 80,
     "database sessions that outlived a reload": 10,
+    "uploads": 680,
+    "uploads read in the other zone": 320,
+    "uploads intact a round later": 660,
+    "restarts with a shared volume": 8,
+    "job runs with a shared volume": 8,
 }
 
 
@@ -51,7 +57,8 @@ class BusyShop(Shop):
         backup = "    backup:\n      retention: 2\n      full_every: 0d\n      drill: never\n"
         text = (SHOP / "stack.yml").read_text().replace("    backup:\n", backup)
         check(backup in text, "the shop keeps two backups")
-        lab.tercet("deploy", "-c", stack_file(text), "-c", stack_file(json.dumps(pool_override())), "shop")
+        pool, sharing = (stack_file(json.dumps(each)) for each in (pool_override(), sharing_override()))
+        lab.tercet("deploy", "-c", stack_file(text), "-c", pool, "-c", sharing, "shop")
         EXPORTS.mkdir()
         options = ["--passphrase-file", stack_file("the soak's passphrase\n"), "--retention", "3", "--drill", "never"]
         lab.tercet("cluster", "backup", "enable", f"/var/backups/{EXPORTS.name}", *options)
@@ -73,6 +80,10 @@ def managers():
     return [(each.pid, each.started) for each in (usage.manager(usage.processes(zone)) for zone in "abc")]
 
 
+def mounts():
+    return [instance_of_uploads(zone).name for zone in lab.DATA_ZONES]
+
+
 @pytest.mark.lab(BusyShop(), reusable=False)
 def test_a_year_of_work():
     """Memory, open files, threads, processes, rules, images, records of removed stacks and disk use level off."""
@@ -82,7 +93,7 @@ def test_a_year_of_work():
     say(f"the measurements go to {file}")
     with ExitStack() as resources:
         workload, samples, failures = Workload(resources), [], []
-        first_managers, began = managers(), time.monotonic()
+        first_managers, first_mounts, began = managers(), mounts(), time.monotonic()
 
         @resources.callback
         def report():
@@ -105,6 +116,7 @@ def test_a_year_of_work():
                 print(json.dumps(record | {"sample": samples[-1]}), file=stream)
             time.sleep(max(0, began + (number + 1) * SHORTEST_ROUND_SECONDS - time.monotonic()))
         check(not failures, "no round has failed")
+        check(mounts() == first_mounts, "no mount of the uploads has restarted, which would hide its leaks")
         wait_until_healthy()
     if ROUNDS < ROUNDS_OF_A_YEAR:
         say("this was a trial, too short for a verdict")

@@ -103,6 +103,7 @@ QUANTITIES = {
     "database's logs": Size(None),
     # It swings by this much with the checkpoints. WAL that is held back adds 2 GiB in a quarter.
     "database's WAL": Size(512 * MIB),
+    "deleting mount's cache": Size(MIB),
     "Docker's directory": Size(4 * MIB),
     # Their budget is in bytes, so their number drifts.
     "ended tasks": Count(None),
@@ -111,6 +112,8 @@ QUANTITIES = {
     # The rounds' durations decide how many old workers the pooled connections share.
     "HAProxy's processes": Count(1),
     "images": Count(),
+    # It swings by about this much with Go's garbage collection.
+    "JuiceFS's memory": Size(8 * MIB),
     # A few lines depend on the tasks' nodes.
     "lines of packet filter rules": Count(4),
     "links, routes and routing rules": Count(),
@@ -123,7 +126,16 @@ QUANTITIES = {
     "manager's threads": Count(4),
     # A counter appears with its first event.
     "metrics' series": Count(20),
+    "mount keeper's memory": Size(2 * MIB, has_spikes=True),
+    # The margin is their limit of two files with 128 KiB each.
+    "mount's logs": Size(MIB // 4),
+    # Its pools of connections fill on demand.
+    "mount's open files": Count(4),
     "mounts": Count(),
+    "mounts' directories": Count(),
+    "mounts' processes": Count(),
+    # It keeps the files that another node has deleted, up to its budget of 1 GiB.
+    "other mount's cache": Size(None),
     "processes": Count(3),
     "records of removed stacks": Count(),
     # The cluster remembers the last 1,000 unused volumes.
@@ -131,6 +143,9 @@ QUANTITIES = {
     # It includes the certificates of removed routes for an hour, and a line for each removed stack's volumes.
     "replicated state": Size(MIB),
     "/run": Size(MIB // 4),
+    "shared volume's rows": Count(),
+    # A late vacuum adds a round's uploads. Uploads that are never freed add 26 MiB in a year.
+    "shared volume's tables": Size(2 * MIB),
     "temporary files": Size(MIB // 4),
     "Varnish's memory": Size(8 * MIB),
     "volumes and networks": Count(),

@@ -14,7 +14,8 @@ from checks import Failure, say, wait_until
 from routed_sites import visit
 from shop_cluster import fetch
 from soak_clients import Pool, receiver
-from soak_stacks import DATABASE, HOST, JOBS
+from soak_stacks import DATABASE, HOST, JOBS, REPORTS, UPLOADS
+from soak_uploads import Uploads
 from timing import throughout
 from tls_proxy import issuer, renew
 
@@ -89,6 +90,7 @@ class Workload:
         self.lock = threading.Lock()
         self.issuer = issuer("ACME_DIRECTORY")
         self.pools = [resources.enter_context(closing(Pool(zone))) for zone in lab.DATA_ZONES]
+        self.uploads = Uploads(self.count)
         url = resources.enter_context(receiver(self.count))
         lab.tercet_outside("cluster", "settings", f"webhook={url}/hook", f"heartbeat={url}/heartbeat")
         self.do("deploys", deploy, "jobs", stacks.jobs_stack())
@@ -104,6 +106,7 @@ class Workload:
             *(partial(self.run_job, job) for job in range(JOBS)),
             self.review,
             self.release_and_renew,
+            self.use_shared_volumes,
             self.back_up,
             self.purge,
             self.visit,
@@ -166,6 +169,13 @@ class Workload:
     def run_job(self, job, _):
         for _ in range(RUNS):
             self.do("job runs", tercet, "job", "run", f"jobs/job{job}")
+
+    def use_shared_volumes(self, number):
+        """A node ends a mount only after two minutes without a task. So only the job makes mounts start and end."""
+        self.uploads.run_round(number)
+        if number % 5 == 2:
+            self.do("restarts with a shared volume", tercet, "restart", f"shop/{UPLOADS}")
+            self.do("job runs with a shared volume", tercet, "job", "run", f"shop/{REPORTS}")
 
     def back_up(self, number):
         for _ in range(BACKUPS):

@@ -1,6 +1,7 @@
-"""The processes of a lab's zone, with their use of processor time and memory."""
+"""The processes of a lab's zone, with their use of processor time and memory, and the disk space of directories."""
 
 import os
+import subprocess
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -86,3 +87,9 @@ def manager(among: list[Process]) -> Process:
     if not found:
         raise Failure("the zone's manager does not run")
     return found
+
+
+def disk_bytes(path: Path | str, *left_out: str) -> int:
+    """du fails if a file vanishes, and still prints the sum."""
+    command = ["du", "--summarize", "--one-file-system", "--block-size=1", *(f"--exclude={each}" for each in left_out)]
+    return int(subprocess.run([*command, path], capture_output=True, text=True, check=False).stdout.split()[0])
